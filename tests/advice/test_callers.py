@@ -101,6 +101,7 @@ async def test_requests_of_different_calls_or_far_apart_are_not_paired(autojump_
         assert places(await box.do("reset")) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pk", "rules"), [("USER#7", ["index-as-guard"]), ("USER#Free", [])])
 async def test_a_new_key_guards_a_checked_value_only_if_it_contains_the_value(autojump_clock, pk, rules):
     put = {"Item": {"pk": {"S": pk}, "g": {"S": "free"}}, "ConditionExpression": "attribute_not_exists(pk)"}

@@ -159,6 +159,7 @@ def test_the_reads_of_another_call_do_not_count(program):
     assert program.rules() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("goes_on", [True, False])
 def test_a_loop_that_misses_its_own_lost_write_applies_it_twice(program, goes_on):
     def add(table):
@@ -196,6 +197,7 @@ def test_the_next_page_continues_the_same_read(program, change, is_wrong):
     assert program.rules() == ["wrong-next-page"] * is_wrong
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "is_trusted"),
     [(update("SET note = :s", s="used"), True), (update("SET ends = :e", e=1), False)],

@@ -171,6 +171,7 @@ def test_a_write_long_after_a_read_is_other_work(cluster, table, monkeypatch):
     assert rules(cluster) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("locked", "found"), [(2, []), (3, ["read-then-write"])])
 def test_a_transaction_may_guard_a_write_by_another_item_that_was_read(cluster, table, locked, found):
     fill(table, 4, version=1)
@@ -239,6 +240,7 @@ def test_a_key_is_hot_if_it_gets_most_of_the_requests_of_many(cluster, table, ho
     assert rules(cluster) == found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "found"),
     [
@@ -307,6 +309,7 @@ def test_an_index_is_a_finding_until_somebody_reads_it(cluster, table, read):
     assert rules(cluster) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "found"),
     [

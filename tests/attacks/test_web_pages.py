@@ -32,6 +32,7 @@ def test_a_page_of_this_machine_is_answered(attacked: Server, origin: str) -> No
     assert ask(attacked, "OPTIONS", Origin=origin).headers["access-control-allow-origin"] == "*"
 
 
+@pytest.mark.slow
 def test_a_page_whose_domain_resolves_to_this_machine_is_refused(attacked: Server) -> None:
     host = f"rebound.example.com:{PORT}"
     assert ask(attacked, Host=host, Origin=f"http://{host}").status == 403

@@ -26,6 +26,7 @@ def test_the_requests_of_each_operation_are_answered(operation, monkeypatch) -> 
     assert sent == ["--instr=on", "--zero", f"--dump={operation}"]
 
 
+@pytest.mark.slow
 def test_every_counted_transaction_is_performed(monkeypatch) -> None:
     """Neither a transaction of the warm-up nor one of another operation has used its token."""
     monkeypatch.setattr(instructions, "ITEMS", 16)

@@ -61,6 +61,7 @@ def test_without_results_the_verdicts_are_those_of_the_column_command(request):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("family", CASES)
 def test_every_function_has_one_row_and_exists_in_both_languages(family):
     def defined(runner, file):
@@ -71,6 +72,7 @@ def test_every_function_has_one_row_and_exists_in_both_languages(family):
     assert set(map(camel_case, names)) <= defined("vitest", f"{family}.js")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("runner", ["python", "vitest"])
 def test_renaming_replaces_words_that_occur_with_words_that_do_not(runner):
     text = "".join(path.read_text() for path in sources(runner))

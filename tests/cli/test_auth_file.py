@@ -57,6 +57,7 @@ def test_the_repr_of_a_secret_hides_it() -> None:
 KEY = "aws_access_key_id = AKID\naws_secret_access_key = hidden\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "reason"),
     [

@@ -490,6 +490,7 @@ def test_other_requests_are_not_retried_after_a_lost_answer(cluster: Server, ver
     assert output_of("scan", "orders") == ['{"id": "a", "n": 1}']
 
 
+@pytest.mark.slow
 def test_a_server_that_is_not_dynamodb_is_an_error(cluster: Server) -> None:
     with serving_text(b"<html>hello</html>") as url:
         message = error_of("table", "list", "--endpoint", url, status=1)

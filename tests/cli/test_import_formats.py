@@ -368,6 +368,7 @@ def test_files_on_a_terminal_escape_control_characters(command, monkeypatch):
     assert not {"\x1b", "\x9b"} & set(shown)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "options", "begins"),
     [

@@ -156,6 +156,7 @@ def test_a_json_file_seeds_the_named_table(form):
     assert items_of("--init", "pets=dump.json", "--types", "age=S")["pets"] == [item]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text"),
     [

@@ -58,6 +58,7 @@ def test_a_put_of_a_partial_object_erases_nothing(place, slots, way):
     place.run(scenario)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_keys_only_index_gives_whole_objects_in_its_order(stage):
     parcels = await parcels_of(stage, tag={"type": "parcel"})

@@ -98,6 +98,7 @@ class Side(enum.Enum):
 MOMENT = datetime(2026, 3, 1, 0, 30, tzinfo=timezone(timedelta(hours=2)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "value", "in_partition_key", "in_sort_key"),
     [

@@ -91,6 +91,7 @@ def test_a_wrong_key_is_logged_once_without_the_value(place, caplog):
     assert b"orchid".hex() not in message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
 def test_a_strict_converter_raises_instead(place):
     obj, load, item, old = stored(place, vault := Vault(), strict=True)

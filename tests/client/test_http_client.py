@@ -217,6 +217,7 @@ class CountedConnections(SystemEnvironment):
         return await super().connect(host, port, tls)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("backend", ["trio", "asyncio"])
 @pytest.mark.parametrize("scheme", ["http", "tcp"])
 @pytest.mark.parametrize("host", ["127.0.0.1", "localhost"])

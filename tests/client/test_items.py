@@ -67,6 +67,7 @@ async def test_an_item_is_read_as_it_was_put(stage: Stage) -> None:
     assert await orders.get({"user": "ann", "at": 2}) is None
 
 
+@pytest.mark.slow
 @everywhere
 async def test_get_can_return_selected_attributes(stage: Stage) -> None:
     orders = await stage.orders()

@@ -40,6 +40,7 @@ def test_open_client_takes_the_arguments_of_connect():
     assert inspect.signature(open_client).parameters == inspect.signature(connect).parameters
 
 
+@pytest.mark.slow
 @everywhere
 async def test_any_task_closes_an_open_client_even_if_it_is_canceled(stage):
     machine = Sockets()

@@ -96,6 +96,7 @@ def test_without_tls_the_proxy_gets_the_whole_url(monkeypatch):
     assert proxy.seen == ["POST http://tables.example:81/"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "is_aws", "no_proxy", "proxied"),
     [

@@ -124,6 +124,7 @@ async def test_counting_does_not_fetch_items(stage: Stage) -> None:
     assert await orders.scan(segments=3).count() == COUNT
 
 
+@pytest.mark.slow
 @everywhere
 async def test_segments_return_each_item_once(stage: Stage) -> None:
     orders = await filled(stage)

@@ -50,6 +50,7 @@ def test_a_valid_certificate_is_accepted(
     assert ask(aws.url, backend) == [{"echo": {"Limit": 1}}] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("backend", ["trio", "asyncio"])
 def test_an_untrusted_certificate_is_an_error(aws: Aws, backend: str) -> None:
     with pytest.raises(Unreachable, match="certificate"):

@@ -1,11 +1,14 @@
 """A BatchWriteItem frees its decoded items during the writes. Another node must still be able to perform it."""
 
 import orjson
+import pytest
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, crash, restart, running, spec, until
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
+
+pytestmark = pytest.mark.slow
 
 
 async def test_a_batch_that_no_leader_accepted_can_be_performed_again(autojump_clock: MockClock) -> None:

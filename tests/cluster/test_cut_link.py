@@ -19,6 +19,8 @@ from trinamo.partition.messages.requests import Get
 from trinamo.server.service.control_api import routes_of
 from trinamo.wire import UnknownMessage
 
+pytestmark = pytest.mark.slow
+
 TABLE = {
     "TableName": "tab",
     "BillingMode": "PAY_PER_REQUEST",
@@ -64,7 +66,6 @@ async def spread(nodes=3):
         yield cluster
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "cut"), [*((3, cut) for cut in combinations("123", 2)), (5, ("4", "5"))])
 async def test_each_node_serves_all_partitions_while_one_link_is_cut(autojump_clock, nodes, cut):
     one, other = (f"n{number}" for number in cut)
@@ -95,7 +96,6 @@ async def test_a_node_that_reads_the_catalog_through_another_misses_no_change(au
             await ask(node(cluster, "n2"), "Scan", TableName="tab")
 
 
-@pytest.mark.slow
 async def test_a_relayed_read_confirms_no_catalog_although_the_leader_is_heard_again(autojump_clock):
     async with running() as cluster:
         routes, gateway = routes_of(cluster), node(cluster, "n2")
@@ -113,7 +113,6 @@ async def test_a_relayed_read_confirms_no_catalog_although_the_leader_is_heard_a
         )  # n1 does not hear n2, and so announces nothing to it
 
 
-@pytest.mark.slow
 async def test_a_single_attempt_is_not_sent_to_a_silent_leader(autojump_clock):
     """The fast path and the commit of a transaction would otherwise wait for a response, and not use a relay."""
     async with running() as cluster:
@@ -137,7 +136,6 @@ class Mute(Actor):
         self.received += len(batch)
 
 
-@pytest.mark.slow
 async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autojump_clock):
     async with running(nodes=4) as cluster, trio.open_nursery() as nursery:
         await drop(cluster, ("n1", "n2"), ("n2", "n1"))
@@ -153,7 +151,6 @@ async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autoj
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.slow
 async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock, monkeypatch):
     async with running(nodes=4) as cluster:
         unknown = UnknownMessage("unknown message 'actor.relay'")
@@ -163,7 +160,6 @@ async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock
         assert await node(cluster, "n2").system.call("n1", CATALOG_FOLLOWER, TopologyRequest(), deadline)
 
 
-@pytest.mark.slow
 async def test_a_request_passes_at_most_one_other_node(autojump_clock):
     async with running(nodes=4) as cluster:
         cuts = [("n1", "n3"), ("n1", "n4"), ("n2", "n4")]  # the nodes form a chain
@@ -175,7 +171,6 @@ async def test_a_request_passes_at_most_one_other_node(autojump_clock):
             await system.call("n4", CATALOG_FOLLOWER, TopologyRequest(), deadline)
 
 
-@pytest.mark.slow
 async def test_health_names_a_leader_that_requests_do_not_reach(autojump_clock):
     """In the first second of a cut, no request is relayed."""
 
@@ -190,7 +185,6 @@ async def test_health_names_a_leader_that_requests_do_not_reach(autojump_clock):
         assert health["problems"] == ["n1 does not reach n3, which leads partitions"]
 
 
-@pytest.mark.slow
 async def test_a_relay_repairs_a_link_that_has_lost_one_direction(autojump_clock):
     async with spread() as cluster:
         await drop(cluster, ("n1", "n3"))

@@ -13,6 +13,8 @@ from trinamo.partition.messages.history import RaiseClock, ReadPast
 from trinamo.partition.reads import past
 from trinamo.partition.reads.reads import Reads
 
+pytestmark = pytest.mark.slow
+
 PKS = names(12)
 
 
@@ -43,7 +45,6 @@ async def test_a_request_that_a_split_overtakes_is_sent_to_both_partitions(autoj
             assert await state_at(cluster, at) == items
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("limit", ["rows", "bytes"])
 async def test_pages_of_a_partition_and_of_its_parent_add_up_to_the_past(autojump_clock, monkeypatch, limit):
     async with changed_since() as (cluster, at, items):
@@ -56,7 +57,6 @@ async def test_pages_of_a_partition_and_of_its_parent_add_up_to_the_past(autojum
         assert await state_at(cluster, at) == items
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["reset", "disabled"])
 async def test_a_page_is_not_returned_if_the_history_ends_while_it_is_read(
     autojump_clock, monkeypatch, ending

@@ -10,6 +10,8 @@ from trinamo.cluster.transaction_ledger import token_key
 from trinamo.partition.messages.requests import CompareAndSwap
 from trinamo.partition.messages.transactions import ReadPrepared
 
+pytestmark = pytest.mark.slow
+
 RECORDS = 16
 
 
@@ -37,7 +39,6 @@ async def test_a_committed_transaction_with_locks_is_finished_before_its_record_
         assert (await one.values(), one.locked()) == ([2] * PARTITIONS, 0)
 
 
-@pytest.mark.slow
 async def test_an_undecided_transaction_keeps_its_time_to_decide(autojump_clock):
     async with table() as one:
         await fill(one)
@@ -45,7 +46,6 @@ async def test_an_undecided_transaction_keeps_its_time_to_decide(autojump_clock)
         assert await left_after(one, 601) == [TOKEN]
 
 
-@pytest.mark.slow
 async def test_a_token_that_is_used_again_meanwhile_keeps_its_new_record(autojump_clock, monkeypatch):
     async with table() as one:
         await fill(one)
@@ -56,7 +56,6 @@ async def test_a_token_that_is_used_again_meanwhile_keeps_its_new_record(autojum
         assert (await one.transact(*put_all(3), token=TOKEN)).repeated
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("failing", [is_a(ReadPrepared), removes_many])
 async def test_records_are_removed_one_by_one_after_an_error(autojump_clock, monkeypatch, failing):
     async with table() as one:
@@ -66,7 +65,6 @@ async def test_records_are_removed_one_by_one_after_an_error(autojump_clock, mon
             assert await left_after(one, 601) == []
 
 
-@pytest.mark.slow
 async def test_young_records_stay_until_their_table_is_deleted(autojump_clock):
     async with table() as one:
         await fill(one)

@@ -15,13 +15,14 @@ from trinamo.partition.messages.transactions import ExecuteTransaction, PrepareT
 from trinamo.server.control.splits import split_table
 from trinamo.world import SystemClock
 
+pytestmark = pytest.mark.slow
+
 
 async def transact(cluster, pk, tables=("tab", "other")):
     puts = [{"Put": {"TableName": name, "Item": {"pk": {"S": pk}}}} for name in tables]
     await cluster.ask("TransactWriteItems", {"TransactItems": puts})
 
 
-@pytest.mark.slow
 async def test_a_partition_with_steady_transactions_is_split_on_a_slow_network(autojump_clock, monkeypatch):
     monkeypatch.setattr(SystemClock, "wall", lambda clock: 2e9 + clock.monotonic())
     async with running() as cluster, trio.open_nursery() as nursery:
@@ -65,7 +66,6 @@ async def test_a_transaction_keeps_no_locks_while_it_waits_for_a_split(autojump_
         assert (await one.values())[:2] == [1, 1]
 
 
-@pytest.mark.slow
 async def test_a_split_that_waits_for_an_abandoned_transaction_lets_others_through(autojump_clock):
     async with running() as cluster, trio.open_nursery() as nursery:
         await create(cluster)
@@ -79,7 +79,6 @@ async def test_a_split_that_waits_for_an_abandoned_transaction_lets_others_throu
             await transact(cluster, free)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [60, 3600])
 async def test_an_advance_of_the_clock_aborts_no_transaction(autojump_clock, monkeypatch, seconds):
     async with running() as cluster:
@@ -95,7 +94,6 @@ async def test_an_advance_of_the_clock_aborts_no_transaction(autojump_clock, mon
         assert "Item" in await cluster.ask("GetItem", {"TableName": "other", "Key": {"pk": {"S": "k"}}})
 
 
-@pytest.mark.slow
 async def test_a_repeated_token_after_an_advance_of_the_clock_does_not_abort_the_first_call(
     autojump_clock, monkeypatch
 ):
@@ -117,7 +115,6 @@ async def test_a_repeated_token_after_an_advance_of_the_clock_does_not_abort_the
         assert outcomes == [(True, False), (True, True)]
 
 
-@pytest.mark.slow
 async def test_a_decision_is_forgotten_only_when_its_request_is_no_longer_repeated(autojump_clock):
     async with table() as one:
         first, later = (1).to_bytes(8) + b"first   ", (10**10).to_bytes(8)  # the clock was advanced between
@@ -132,7 +129,6 @@ async def test_a_decision_is_forgotten_only_when_its_request_is_no_longer_repeat
         assert not (await one.execute(first, put(KEYS[0], 1))).repeated
 
 
-@pytest.mark.slow
 async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_be_asked(
     autojump_clock, monkeypatch
 ):
@@ -156,7 +152,6 @@ async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_
         assert caught.value.status == 500
 
 
-@pytest.mark.slow
 async def test_a_transaction_is_not_called_undone_if_its_table_is_deleted_before_it_is_answered(
     autojump_clock, monkeypatch
 ):

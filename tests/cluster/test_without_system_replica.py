@@ -9,6 +9,8 @@ from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 
 async def test_an_isolated_node_without_the_catalog_has_no_contact_to_a_quorum(
     autojump_clock: MockClock,
@@ -25,7 +27,6 @@ async def test_an_isolated_node_without_the_catalog_has_no_contact_to_a_quorum(
         await until(cluster, lambda: one.has_quorum_contact)
 
 
-@pytest.mark.slow
 async def test_a_node_without_the_catalog_notices_that_it_has_no_quorum(autojump_clock: MockClock) -> None:
     async with running(nodes=4) as cluster:
         await until(cluster, lambda: node(cluster, "n4").has_quorum_contact)
@@ -35,7 +36,6 @@ async def test_a_node_without_the_catalog_notices_that_it_has_no_quorum(autojump
         assert not node(cluster, "n4").has_quorum_contact
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("replicas", "name"), [(3, "n5"), (3, "n2"), (5, "n2")])
 @pytest.mark.parametrize("both_ways", [True, False])
 async def test_a_node_that_reaches_all_but_the_leader_of_the_catalog_has_no_contact_to_a_quorum(
@@ -53,7 +53,6 @@ async def test_a_node_that_reaches_all_but_the_leader_of_the_catalog_has_no_cont
             assert [one.id for one in cluster.nodes if not one.has_quorum_contact] == [name]
 
 
-@pytest.mark.slow
 async def test_feeds_are_bounded_on_a_node_whose_only_replica_is_that_of_a_table(
     autojump_clock: MockClock,
 ) -> None:
@@ -82,7 +81,6 @@ async def test_feeds_are_bounded_on_a_node_whose_only_replica_is_that_of_a_table
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.slow
 async def test_nodes_forget_the_partitions_of_deleted_tables(autojump_clock: MockClock) -> None:
     async with running(nodes=4, partitions=6, spread_leaders=True) as cluster:
         await cluster.nodes[0].database.tables.create(HERE, spec())

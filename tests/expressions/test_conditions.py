@@ -143,6 +143,7 @@ def test_condition_is_true(text: str, value: dict[str, Any] | None) -> None:
     assert holds(text, value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "value"), FALSE)
 def test_condition_is_false(text: str, value: dict[str, Any] | None) -> None:
     assert not holds(text, value)

@@ -101,6 +101,7 @@ NO_ATTRIBUTE = "The provided expression refers to an attribute that does not exi
 OPERAND = "An operand in the update expression has an incorrect data type"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "error"),
     [

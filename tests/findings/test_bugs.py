@@ -393,6 +393,7 @@ def test_a_page_that_is_likely_to_fill_comes_before_weak_advice():
     assert [bug.line.line for bug in report_of([*weak, likely]).new()] == [3, 1, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bugs", [1, 60], ids=["full", "short"])
 @pytest.mark.parametrize(
     ("kind", "path", "hints"), [("race", "inn.py", 1), ("race", "inn.js", 0), ("lost_answer", "inn.py", 0)]
@@ -438,6 +439,7 @@ def test_baseline_keeps_the_higher_level_of_a_line():
         assert entry["level"] == "confirmed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 40], ids=["in full", "shortened"])
 @pytest.mark.parametrize(
     ("kind", "suffix", "hints"), [("race", "py", 1), ("race", "ts", 0), ("lost_answer", "py", 0)]

@@ -102,6 +102,7 @@ export const rate = async (key) => {
 TRY = "try {\n    return await fetch(key); // 2\n  } catch { // outer\n    return 0;\n  }"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("inner", "outer", "named"),
     [

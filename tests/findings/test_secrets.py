@@ -112,6 +112,7 @@ def test_the_terminal_hides_only_what_looks_secret(line):
     assert without_secrets(shlex.split(line)) == shlex.split(line.replace("sesame", "REDACTED"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

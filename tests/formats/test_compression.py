@@ -9,6 +9,7 @@ import pytest
 from trinamo.formats.compression import decompressed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("filler", [b"\0", gzip.compress(b"")], ids=["padding", "empty members"])
 def test_a_gzip_file_that_goes_on_without_content_is_refused(filler):
     file = io.BytesIO(gzip.compress(b"line\n") + filler * (2_000_000 // len(filler)))

@@ -65,6 +65,7 @@ def test_names_that_look_like_numbers_of_symbols_are_kept():
     assert read(line + b'{Item:{"$7":"$7","$0" :""}}') == [expected, expected]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["text", "binary"])
 def test_the_uses_of_symbols_are_counted_for_each_record(form):
     if form == "text":

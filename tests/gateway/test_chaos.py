@@ -205,6 +205,7 @@ async def test_a_throttled_statement_names_its_resource(autojump_clock, statemen
     assert (error.code, error.members) == ("ThrottlingException", {"throttlingReasons": [expected]})
 
 
+@pytest.mark.slow
 async def test_a_transaction_of_statements_conflicts_at_its_first_update(autojump_clock):
     texts = [
         "DELETE FROM \"rows\" WHERE k = 'a' AND n = 1",
@@ -216,6 +217,7 @@ async def test_a_transaction_of_statements_conflicts_at_its_first_update(autojum
     assert [each["Code"] for each in error.members["CancellationReasons"]] == ["None", "TransactionConflict"]
 
 
+@pytest.mark.slow
 async def test_pages_add_up(autojump_clock):
     operation, parameters = query(values=ZERO, FilterExpression="v > :v")
     async with bench() as b:

@@ -11,6 +11,8 @@ from cluster.clusters import HERE, node, restart, running
 from trinamo.cluster import TableRecord
 from trinamo.server.service.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 KINESIS_ARN = "arn:aws:kinesis:us-east-1:000000000000:stream/changes"
 TABLE: dict[str, Any] = {
     "TableName": HERE.name,

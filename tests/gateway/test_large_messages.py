@@ -9,6 +9,8 @@ import trio
 from cluster.clusters import running
 from gateway.test_fast_path import KEY, assert_nothing_in_flight, put, request, response
 
+pytestmark = pytest.mark.slow
+
 COUNT, SIZE = 12, 300_000
 KEYS = [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}]
 TABLE = {
@@ -49,7 +51,6 @@ async def sizes(cluster):
     return [len((await cluster.ask("GetItem", key))["Item"]["note"]["S"]) for key in keys]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("old_size", "new_size"), [(SIZE, 1), (1, SIZE)])
 async def test_puts_that_arrive_together_succeed(autojump_clock, old_size, new_size):
     async with running() as cluster:

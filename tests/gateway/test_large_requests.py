@@ -32,6 +32,7 @@ def parsed(text: bytes, read: Any) -> Any:
         return "invalid"
 
 
+@pytest.mark.slow
 @pytest.mark.hypothesis  # the mark is automatic only if the test itself has @given
 def test_large_texts_are_read_as_small_ones(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(large_requests, "LARGE_SIZE", 0)

@@ -11,6 +11,8 @@ from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.service.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 Json = dict[str, Any]
 
 NAME: Json = {"TableName": "tab"}
@@ -68,7 +70,6 @@ async def test_a_deleted_table_is_gone_and_its_name_is_free(autojump_clock: Mock
         assert await ask(cluster, "n2", "GetItem", {**NAME, "Key": KEY}) == {}
 
 
-@pytest.mark.slow
 async def test_a_table_is_gone_also_if_its_deletion_cannot_be_completed(autojump_clock: MockClock) -> None:
     async with running(nodes=5, partitions=10) as cluster:
         await cluster.ask("CreateTable", STREAMED)
@@ -87,7 +88,6 @@ async def test_a_table_is_gone_also_if_its_deletion_cannot_be_completed(autojump
         assert HERE in view.tables
 
 
-@pytest.mark.slow
 async def test_a_node_that_learns_a_change_late_does_not_answer_without_it(autojump_clock: MockClock) -> None:
     index = {
         "IndexName": "by-n",
@@ -107,7 +107,6 @@ async def test_a_node_that_learns_a_change_late_does_not_answer_without_it(autoj
         assert (await ask(cluster, "n3", "Scan", {**NAME, "IndexName": "by-n"}))["Count"] == 1
 
 
-@pytest.mark.slow
 async def test_the_settings_of_a_new_table_can_be_read_at_once(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         cluster.faults.delay_frames(ms=20)

@@ -286,6 +286,7 @@ def test_a_dropped_replica_leaves_nothing(store: Store) -> None:
     assert [key[:1] for key, _ in store.engine.scan(Family.LOG, b"", b"\xff")] == [b"f", b"k", b"r"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [3, DELETED_ONE_BY_ONE_MAX * 2])
 def test_garbage_of_former_lives_is_swept_and_nothing_else(storage: Storage, store: Store, rows: int) -> None:
     for partition in range(1, 7):

@@ -44,6 +44,7 @@ def test_any_text_parses_or_is_refused(text: str) -> None:
     assert parse(print_statement(statement)) == statement
 
 
+@pytest.mark.slow
 @patient
 @given(statements)
 def test_any_statement_becomes_a_plan_or_is_refused(statement: Statement) -> None:

@@ -11,6 +11,8 @@ from trinamo.model.values.items import Item, encode_item
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.messages.requests import ExpressionText, ItemWrite, Write, WriteKind, WriteResults
 
+pytestmark = pytest.mark.slow
+
 KEY: Item = {"pk": {"S": "a"}}
 ADD = ExpressionText("ADD n :v", None, encode_item({":v": {"N": "1"}}))
 

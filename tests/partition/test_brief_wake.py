@@ -15,6 +15,8 @@ from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 from trinamo.world import Durability
 
+pytestmark = pytest.mark.slow
+
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
 
 
@@ -43,7 +45,6 @@ async def test_a_long_log_is_truncated_after_a_flush(autojump_clock, delay_s):
         assert len(leader.core.log) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("delay_s", [0, 0.25])
 async def test_a_stream_stays_within_its_size(autojump_clock, delay_s):
     async with idle(Config(stream_bytes=30_000), StreamSpecification=STREAM) as (cluster, leader):
@@ -55,7 +56,6 @@ async def test_a_stream_stays_within_its_size(autojump_clock, delay_s):
         assert leader.state.feed.size <= 10_000
 
 
-@pytest.mark.slow
 async def test_a_large_partition_is_split(autojump_clock):
     async with idle(Config(split_bytes=30_000)) as (cluster, _):
         await fill(cluster, names(20), padding=2000)
@@ -64,7 +64,6 @@ async def test_a_large_partition_is_split(autojump_clock):
         assert len(await contents(cluster)) == 20
 
 
-@pytest.mark.slow
 async def test_an_item_expires(autojump_clock):
     async with idle() as (cluster, leader):
         ttl = {"Enabled": True, "AttributeName": "expires"}
@@ -80,7 +79,6 @@ async def test_an_item_expires(autojump_clock):
         assert not await contents(cluster)
 
 
-@pytest.mark.slow
 async def test_a_follower_gets_a_write_whose_messages_were_lost(autojump_clock):
     async with idle() as (cluster, leader):
         follower = replica(cluster, "n3", leader.partition)

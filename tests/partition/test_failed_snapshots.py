@@ -19,6 +19,8 @@ from trinamo.partition.replica.snapshot_transfer import (
 )
 from trinamo.world import Family
 
+pytestmark = pytest.mark.slow
+
 ITEMS = 20
 
 
@@ -55,7 +57,6 @@ def sent_chunks(monkeypatch, cluster, alter=lambda chunk: chunk):
     return numbers
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("owner", "method", "call"), [(ReplicaSnapshot, "next_chunk", 5), (SnapshotInstall, "finish", 1)]
 )
@@ -77,7 +78,6 @@ async def test_a_transfer_begins_again_after_a_storage_error(
         assert numbers.count(0) == 2
 
 
-@pytest.mark.slow
 async def test_a_chunk_of_an_older_term_is_rejected_and_ends_its_transfer(autojump_clock, monkeypatch):
     async with lagging(ITEMS) as (cluster, partition):
 
@@ -90,7 +90,6 @@ async def test_a_chunk_of_an_older_term_is_rejected_and_ends_its_transfer(autoju
         assert trio.current_time() < began + SILENCE_MAX_S
 
 
-@pytest.mark.slow
 async def test_a_transfer_that_the_follower_never_gets_times_out_and_begins_again(
     autojump_clock, monkeypatch
 ):
@@ -105,7 +104,6 @@ async def test_a_transfer_that_the_follower_never_gets_times_out_and_begins_agai
         assert first.count(3) == pytest.approx(SILENCE_MAX_S / RESEND_S, abs=1)
 
 
-@pytest.mark.slow
 async def test_a_slow_installation_does_not_time_out(autojump_clock, monkeypatch):
     finish = SnapshotInstall.finish
 
@@ -142,7 +140,6 @@ async def test_a_late_acknowledgement_of_another_snapshot_does_not_end_a_transfe
         assert numbers == list(range(len(numbers)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("field", ["number", "index"])
 async def test_a_last_chunk_that_does_not_follow_the_others_is_not_installed(
     autojump_clock, monkeypatch, field
@@ -160,7 +157,6 @@ async def test_a_last_chunk_that_does_not_follow_the_others_is_not_installed(
         assert len(list(replica(cluster, "n3", partition).state.scan_items(b""))) == ITEMS
 
 
-@pytest.mark.slow
 async def test_a_snapshot_does_not_bring_back_a_replica_that_was_dismissed(autojump_clock, monkeypatch):
     finish, rejected = SnapshotInstall.finish, trio.Event()
 
@@ -181,7 +177,6 @@ async def test_a_snapshot_does_not_bring_back_a_replica_that_was_dismissed(autoj
         assert node(cluster, "n3").store.find_record(partition) is None
 
 
-@pytest.mark.slow
 async def test_a_replica_that_is_dismissed_while_its_snapshot_is_synced_leaves_no_rows(
     autojump_clock, monkeypatch
 ):

@@ -139,6 +139,7 @@ async def test_what_is_trimmed_is_gone_and_is_said_to_be(autojump_clock: MockClo
         assert (rows.first_kept, left.first_kept) == (0, third)
 
 
+@pytest.mark.slow
 async def test_an_index_takes_every_change_of_a_source_once_and_in_order(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         route = await born(cluster)

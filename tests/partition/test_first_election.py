@@ -11,6 +11,8 @@ from trinamo.partition.host.host import ELECTION_TICKS, FIRST_ELECTION_TICKS, TI
 from trinamo.raft.member import Member
 from trinamo.world import Family
 
+pytestmark = pytest.mark.slow
+
 NAMES = "n1", "n2", "n3"
 ELECTION_MAX_S = (2 * ELECTION_TICKS + 1) * TICK_S
 
@@ -44,7 +46,6 @@ async def elected_within(one, seconds):
         await until(one.cluster, lambda: any(leads(one.cluster, name, one.partition) for name in NAMES))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("late_s", [0, 1])
 @pytest.mark.parametrize("lost", ["end", "all"])
 async def test_writes_survive_a_truncated_log_of_the_preferred_leader(autojump_clock, lost, late_s):
@@ -67,7 +68,6 @@ async def test_writes_survive_a_truncated_log_of_the_preferred_leader(autojump_c
         assert await one.keys() == {"a", "b", "c"}
 
 
-@pytest.mark.slow
 async def test_a_leader_that_lost_its_whole_log_does_not_win_its_term_again(autojump_clock):
     async with table() as one:
         await one.put("a")
@@ -84,7 +84,6 @@ async def test_a_leader_that_lost_its_whole_log_does_not_win_its_term_again(auto
         assert await one.keys() == {"a"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("started", "waited_ticks"), [(NAMES, 0), (("n1", "n3"), FIRST_ELECTION_TICKS)])
 async def test_a_start_waits_only_for_a_missing_node_and_not_for_long(autojump_clock, started, waited_ticks):
     async with table() as one:
@@ -95,7 +94,6 @@ async def test_a_start_waits_only_for_a_missing_node_and_not_for_long(autojump_c
         await elected_within(one, waited_ticks * TICK_S + ELECTION_MAX_S)
 
 
-@pytest.mark.slow
 async def test_a_node_that_restores_the_quorum_does_not_wait_for_the_third(autojump_clock):
     async with table() as one:
         one.cluster.faults.add("isolate", node="n3")
@@ -116,7 +114,6 @@ async def test_a_new_table_does_not_wait_for_its_crashed_preferred_leader(autoju
             await fill(cluster, ["a"])
 
 
-@pytest.mark.slow
 async def test_writes_survive_if_the_truncated_log_and_the_lagging_node_both_lack_the_partition(
     autojump_clock,
 ):

@@ -1,11 +1,14 @@
 """Claims about the steps by which a leader gives its group the members that the catalog names."""
 
 import attrs
+import pytest
 from trio.testing import MockClock
 
 from cluster.clusters import replica, running, until
 from trinamo.partition.host.membership_changes import next_membership
 from trinamo.supervisor.placement.replica_assignment import assignment_of
+
+pytestmark = pytest.mark.slow
 
 
 async def test_a_leader_with_an_old_copy_of_the_catalog_does_not_undo_a_move(

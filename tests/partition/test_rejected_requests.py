@@ -110,6 +110,7 @@ async def test_a_write_for_a_journal_is_rejected_by_an_ordinary_table(autojump_c
         assert one.rows("n1") == {}
 
 
+@pytest.mark.slow
 async def test_late_settings_do_not_replace_newer_ones(autojump_clock):
     async with group() as one:
         leader = one.replica("n1")

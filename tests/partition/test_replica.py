@@ -606,6 +606,7 @@ async def test_a_follower_that_hears_no_leader_answers_no_reads_for_long(autojum
             await n2.system.ask(NodeId("n3"), one.id, read, clock.monotonic() + 5).wait()
 
 
+@pytest.mark.slow
 async def test_a_learner_answers_no_reads(autojump_clock: MockClock) -> None:
     async with group() as one:
         await one.write(put(b"k", None, "old"))

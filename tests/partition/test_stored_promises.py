@@ -17,6 +17,8 @@ from trinamo.sim.world.machine import SimulatedDisk
 from trinamo.sim.world.processor import Processor
 from trinamo.world import NO_FAILPOINTS, Durability, Family
 
+pytestmark = pytest.mark.slow
+
 STEPS = 120
 
 

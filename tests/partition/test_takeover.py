@@ -20,6 +20,8 @@ from trinamo.raft import Heartbeat, RaftCore
 from trinamo.server.service.cluster import Cluster
 from trinamo.world import Batch, Family
 
+pytestmark = pytest.mark.slow
+
 NUMBERS = count(100)
 NAMES = ("n1", "n2", "n3")
 BOUNDS = Bounds(append_bytes_max=200, snapshot_chunk_size=50)  # a copy takes many round trips
@@ -97,7 +99,6 @@ async def group() -> AsyncIterator[Group]:
         yield one
 
 
-@pytest.mark.slow
 async def test_the_leader_continues_alone_when_the_other_voter_loses_its_data(
     autojump_clock: MockClock,
 ) -> None:
@@ -113,7 +114,6 @@ async def test_the_leader_continues_alone_when_the_other_voter_loses_its_data(
         await one.check_recovers(KEYS)
 
 
-@pytest.mark.slow
 async def test_a_follower_continues_alone_when_the_learner_confirms_that_it_never_voted(
     autojump_clock: MockClock,
 ) -> None:
@@ -137,7 +137,6 @@ async def _commit_without_n2(one: Group) -> None:
     assert one.core("n2").membership.learners == ("n3",)
 
 
-@pytest.mark.slow
 async def test_a_follower_does_not_continue_alone_if_the_learner_has_become_a_voter(
     autojump_clock: MockClock,
 ) -> None:
@@ -149,7 +148,6 @@ async def test_a_follower_does_not_continue_alone_if_the_learner_has_become_a_vo
         await one.check_recovers({*KEYS, "unknown to n2"})
 
 
-@pytest.mark.slow
 async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_data_again(
     autojump_clock: MockClock,
 ) -> None:
@@ -161,7 +159,6 @@ async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_da
         await one.check_has_no_leader()
 
 
-@pytest.mark.slow
 async def test_no_write_is_acknowledged_by_a_new_voter_that_does_not_know_of_its_vote(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -192,7 +189,6 @@ async def test_no_write_is_acknowledged_by_a_new_voter_that_does_not_know_of_its
         await one.check_recovers(KEYS | acknowledged)
 
 
-@pytest.mark.slow
 async def test_the_only_voter_continues_if_a_second_one_is_lost_while_it_gets_its_vote(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -212,7 +208,6 @@ async def test_the_only_voter_continues_if_a_second_one_is_lost_while_it_gets_it
         await one.check_recovers(KEYS)
 
 
-@pytest.mark.slow
 async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockClock) -> None:
     """The other two may have committed entries without it."""
     async with group() as one:
@@ -225,7 +220,6 @@ async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockC
         await one.check_has_no_leader()
 
 
-@pytest.mark.slow
 async def test_an_old_request_to_rejoin_does_not_take_the_vote_of_one_of_two_voters(
     autojump_clock: MockClock,
 ) -> None:
@@ -273,7 +267,6 @@ async def test_only_answers_that_prove_the_present_state_let_a_follower_continue
         assert survivor.core.term > term + 5
 
 
-@pytest.mark.slow
 async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump_clock: MockClock) -> None:
     """With a part of the log it would believe in an old membership, in which it votes."""
     async with group() as one:
@@ -283,7 +276,6 @@ async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump
         assert one.core("n3").last_index >= committed
 
 
-@pytest.mark.slow
 async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspace(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -307,7 +299,6 @@ async def test_a_replica_that_is_dismissed_while_it_is_accepted_leaves_no_keyspa
         assert not list(old.scan(Kind.ITEM, b"", b""))
 
 
-@pytest.mark.slow
 async def test_a_survivor_does_not_lead_alone_while_it_writes_its_log(autojump_clock, monkeypatch):
     async with group() as one:
         await one.demote_n3(accepted=True)
@@ -321,7 +312,6 @@ async def test_a_survivor_does_not_lead_alone_while_it_writes_its_log(autojump_c
         await one.check_recovers(KEYS)
 
 
-@pytest.mark.slow
 async def test_a_learner_takes_no_snapshot_while_its_disk_is_almost_full(autojump_clock, monkeypatch):
     async with group() as one:
         with monkeypatch.context() as patch:

@@ -11,6 +11,8 @@ from trinamo.partition.host.host import HEARTBEAT_TICKS, TICK_S
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.placement.preferred_leaders import PreferredLeaders
 
+pytestmark = pytest.mark.slow
+
 PAUSE_S = 0.007  # between two writes: much less than a tick, and no divisor of it
 FOLLOWERS = ("n2", "n3")
 
@@ -42,7 +44,6 @@ async def defer_one_follower(cluster: Cluster, partition: PartitionId) -> tuple[
     return deferred, chosen
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("in_quorum", [True, False])
 async def test_the_crash_of_a_follower_delays_at_most_one_write_by_a_tick(
     autojump_clock: MockClock, in_quorum: bool
@@ -57,7 +58,6 @@ async def test_the_crash_of_a_follower_delays_at_most_one_write_by_a_tick(
     assert max(later) == 0
 
 
-@pytest.mark.slow
 async def test_leadership_returns_to_a_preferred_node_outside_the_quorum(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         partition = await create_table(cluster)

@@ -24,6 +24,8 @@ from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import routes_of
 
+pytestmark = pytest.mark.slow
+
 RECOVERY_SECONDS_MAX = 20.0
 # The portable engine finds all damage when it opens a store.
 ON_ROCKSDB = pytest.mark.parametrize("storage_engine", ["rocksdb"], indirect=True)
@@ -56,7 +58,6 @@ def fill_disk(patch: pytest.MonkeyPatch) -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 async def test_a_disk_that_is_almost_full_refuses_new_data_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -84,7 +85,6 @@ async def test_a_disk_that_is_almost_full_refuses_new_data_only(
         await cluster.ask("PutItem", {"TableName": "tab", "Item": other})
 
 
-@pytest.mark.slow
 async def test_a_split_copies_no_items_while_the_disk_is_almost_full(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -145,7 +145,6 @@ async def load(path: Path, items: int, nodes: int = 3) -> None:
             await cluster.ask("BatchWriteItem", {"RequestItems": {"tab": puts}})
 
 
-@pytest.mark.slow
 @ON_ROCKSDB
 @pytest.mark.usefixtures("storage_engine")
 async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_store_is_rebuilt(
@@ -167,7 +166,6 @@ async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_sto
         assert answer["Count"] == 500
 
 
-@pytest.mark.slow
 @ON_ROCKSDB
 @pytest.mark.usefixtures("storage_engine")
 async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tmp_path: Path) -> None:
@@ -185,7 +183,6 @@ async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tm
     assert health["problems"] == ["the data of n1 is damaged, and there are too few nodes to rebuild it"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("storage_engine", "lost"),
     [("rocksdb", "MANIFEST-*"), ("rocksdb", "CURRENT"), ("rocksdb", "*"), ("portable", "*/data.sqlite")],
@@ -204,7 +201,6 @@ async def test_a_damaged_or_missing_directory_is_copied_from_the_other_nodes(
     assert "is copied from the other nodes" in told[0]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 async def test_entries_behind_damage_in_the_log_of_a_killed_process_are_copied_from_the_other_nodes(
     tmp_path: Path,

@@ -16,6 +16,8 @@ from dynamodb.support.server import Server, serving, wait_until
 from recovery.cluster_view import alive, leaders, stragglers
 from recovery.writers import History, broken_promises, writing
 
+pytestmark = pytest.mark.slow
+
 NODES = ("n1", "n2", "n3")
 CATCH_UP_SECONDS_MAX = 10.0
 WARM_SECONDS_MAX = 10.0
@@ -79,7 +81,6 @@ def _crash_and_return(server: Server, node: str, table: str) -> None:
     client.delete_table(TableName=table)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("node", NODES)
 def test_any_node_of_a_spread_cluster_may_crash_under_load(spread: Server, node: str) -> None:
     _crash_and_return(spread, node, f"spread.{node}")
@@ -97,12 +98,10 @@ def test_every_node_of_a_spread_cluster_leads_something(spread: Server) -> None:
         client.delete_table(TableName=name)
 
 
-@pytest.mark.slow
 def test_the_node_that_leads_everything_may_crash_under_load(together: Server) -> None:
     _crash_and_return(together, "n1", "together")
 
 
-@pytest.mark.slow
 def test_each_node_may_crash_in_turn_and_all_that_was_acknowledged_stays(together: Server) -> None:
     """Every replica is lost once, so at the end all data was copied from node to node."""
     client = connect(together.url)
@@ -120,7 +119,6 @@ def test_each_node_may_crash_in_turn_and_all_that_was_acknowledged_stays(togethe
     client.delete_table(TableName="turns")
 
 
-@pytest.mark.slow
 def test_tables_are_created_and_deleted_while_a_node_is_down(together: Server) -> None:
     client = connect(together.url)
     together.change("faults", verb="crash", node="n3")
@@ -137,14 +135,12 @@ def test_tables_are_created_and_deleted_while_a_node_is_down(together: Server) -
     client.delete_table(TableName="born.without")
 
 
-@pytest.mark.slow
 def test_a_fault_that_makes_no_sense_is_refused(together: Server) -> None:
     for body in ({"verb": "crash", "node": "n9"}, {"verb": "vanish", "node": "n1"}, {}):
         assert together.try_change("faults", **body)[0] == 400
     assert all(alive(together).values())
 
 
-@pytest.mark.slow
 def test_a_request_to_a_node_that_crashes_fails_only_with_an_internal_error(together: Server) -> None:
     """The outcome is unknown (docs/design/routing.md, rule 3), so the answer is a 500.
 

@@ -8,6 +8,8 @@ from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
 from trinamo.sim.workloads.workload import declare
 
+pytestmark = pytest.mark.slow
+
 ITEM = {"pk": {"S": "a"}}
 
 
@@ -31,7 +33,6 @@ async def test_only_the_user_gives_up_the_backup_of_a_deleted_table(autojump_clo
         assert [each.spec.name for each in db.cluster.nodes[0].view.tables.values()] == ["small"]
 
 
-@pytest.mark.slow
 async def test_a_table_keeps_its_items_when_its_backup_is_given_up(autojump_clock, monkeypatch):
     async with database(nodes=3) as db:
         stream = {"StreamEnabled": True, "StreamViewType": "OLD_IMAGE"}

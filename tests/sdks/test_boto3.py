@@ -359,6 +359,7 @@ def test_a_batch_writer_sends_unprocessed_items_again(table: Any, faults: TableF
     assert table.query(KeyConditionExpression=Key("route").eq("Bergen-Hirtshals"))["Count"] == 60
 
 
+@pytest.mark.slow
 def test_paginators_follow_short_pages(client: Any, table: Any, faults: TableFaults) -> None:
     faults.inject("small_pages", items=1)
     for operation in ("scan", "query"):

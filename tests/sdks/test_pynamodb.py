@@ -234,6 +234,7 @@ def test_the_second_update_of_a_version_fails(name: str) -> None:
     model.delete_table()
 
 
+@pytest.mark.slow
 def test_a_missing_table_is_an_exception(name: str) -> None:
     model = model_of(Sailing, name)
     with pytest.raises(TableDoesNotExist):

@@ -7,6 +7,8 @@ from trio.testing import MockClock
 from cluster.clusters import HERE, crash, node, running, spec
 from trinamo.model.requests.errors import ApiError
 
+pytestmark = pytest.mark.slow
+
 ANSWER_MAX_S = 0.5  # the usual wait for a leader is ten times as long
 
 

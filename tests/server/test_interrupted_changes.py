@@ -27,6 +27,8 @@ from trinamo.server.launch.serve import single_cause
 from trinamo.server.nodes import engine
 from trinamo.server.service.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 KEYS = ["apple", "birch", "cedar", "dogwood"]
 START_S = 5.0  # of virtual time: a few elections
 
@@ -83,7 +85,6 @@ async def check_completed(cluster, path, names):
     assert sorted(item["pk"]["S"] for item in items) == KEYS
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("removed", ["n1", pytest.param("n3", marks=pytest.mark.slow)])
 async def test_a_start_ends_a_node_whose_removal_no_store_knows(removed, autojump_clock):
     others = [name for name in ("n1", "n2", "n3", "n4") if name != removed]
@@ -97,7 +98,6 @@ async def test_a_start_ends_a_node_whose_removal_no_store_knows(removed, autojum
             await check_completed(cluster, path, others)
 
 
-@pytest.mark.slow
 async def test_a_start_runs_a_node_whose_addition_no_store_knows(autojump_clock):
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder)
@@ -112,7 +112,6 @@ async def split(cluster):
     await cluster.nodes[0].catalog.begin_split(table.table_id, b"\x80")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "size", "names"),
     [
@@ -159,7 +158,6 @@ def is_leaving(view):
     return any(record.state is NodeState.LEAVING for record in view.topology.nodes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "is_moment", [is_leaving, lambda view: view.topology.removed], ids=["begun", "ended"]
 )

@@ -7,8 +7,9 @@ from cluster.clusters import node, running, until
 from supervisor.splits import contents, create, fill
 from trinamo.server.control.live_cluster import live_node
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize("after_s", [0, 0.5, 5])
 async def test_requests_pass_a_paused_first_node(autojump_clock, after_s):
     async with running() as cluster:

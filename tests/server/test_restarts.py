@@ -6,8 +6,9 @@ import trio
 from cluster.clusters import node, running
 from server.test_processes import KEY, TABLE
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize("spread_leaders", [False, True])
 async def test_no_write_fails_in_a_rolling_restart(spread_leaders, autojump_clock):
     async with running(spread_leaders=spread_leaders) as cluster:
@@ -20,7 +21,6 @@ async def test_no_write_fails_in_a_rolling_restart(spread_leaders, autojump_cloc
             assert node(cluster, name).has_quorum_contact
 
 
-@pytest.mark.slow
 async def test_an_added_node_has_its_links(autojump_clock):
     async with running() as cluster:
         added = await cluster.add_node()

@@ -104,6 +104,7 @@ async def test_a_pending_table_can_be_restored_to_a_time_before_its_first_use(au
         assert await keys_of(box, "copy") == SEEDS
 
 
+@pytest.mark.slow
 async def test_initial_items_are_older_than_a_fault_or_a_change_of_the_clock(autojump_clock):
     async with database() as db:
         expiring = item("a", "g") | {"expires": {"N": str(int(db.cluster.wall_clock.now()) + 60)}}

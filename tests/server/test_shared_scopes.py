@@ -6,6 +6,8 @@ from structlog.testing import capture_logs
 import trinamo.testing
 from testing.test_triggers import put, table
 
+pytestmark = pytest.mark.slow
+
 SCOPES = [{"region": "eu-west-1"}, {"account": "111122223333"}]
 
 
@@ -20,7 +22,6 @@ async def test_a_snapshot_has_the_tables_that_its_clients_see(autojump_clock, sc
         assert (await cluster.request("Scan", {"TableName": "orders"}))["Items"] == [{"id": {"S": "a"}}]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("scope", [*SCOPES, {"region": "us-east-1"}, {}])
 async def test_a_reset_warns_if_it_keeps_the_shared_tables(autojump_clock, scope):
     async with trinamo.testing.cluster(shared=True) as cluster:

@@ -15,6 +15,8 @@ from dynamodb.support.clients import connect, create_table
 from dynamodb.support.server import serving
 from server.test_processes import TABLE
 
+pytestmark = pytest.mark.slow
+
 STALL_S = 5.5  # longer than a request waits for another node
 
 
@@ -86,7 +88,6 @@ def leading_process(server, table):
     return next(node["pid"] for node in cluster["nodes"] if node["id"] in leaders)
 
 
-@pytest.mark.slow
 def test_a_starved_process_fails_no_write_and_no_reset():
     done = threading.Event()
 
@@ -115,7 +116,6 @@ def test_a_starved_process_fails_no_write_and_no_reset():
         assert {item["pk"]["S"]: int(item["n"]["N"]) for item in items} == counts
 
 
-@pytest.mark.slow
 def test_the_others_continue_without_a_process_that_stays_stopped():
     with serving("--processes", "--partitions", "3") as server:
         early = connect(server.url)

@@ -120,6 +120,7 @@ def test_a_node_goes_back_in_terms() -> None:
     assert "n1 speaks of term 8 in p2, after it was in 9" in fault
 
 
+@pytest.mark.slow
 def test_what_was_committed_changes() -> None:
     def tamper(run: Run) -> None:
         committed = run.checker.groups[PARTITION].committed

@@ -3,6 +3,7 @@
 import random
 
 import attrs
+import pytest
 import trio
 
 from trinamo.actor import Actor, ActorSystem, Envelope, Request
@@ -82,6 +83,7 @@ def test_a_request_is_done_once_though_frames_are_duplicated() -> None:
     assert len(numbers) == len(set(numbers))
 
 
+@pytest.mark.slow
 def test_a_link_outlives_loss_and_disorder() -> None:
     numbers, answered = asked(NetworkFaults(loss_rate=0.1, reordering_rate=0.3, duplication_rate=0.1))
     assert 150 < answered <= len(numbers)

@@ -2,6 +2,7 @@
 
 import random
 
+import pytest
 import trio
 
 from cluster.clusters import HERE, spec
@@ -15,6 +16,8 @@ from trinamo.sim.world.network import Hub
 from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.placement.replica_assignment import LATE_ASSIGNMENTS
 from trinamo.world import Durability
+
+pytestmark = pytest.mark.slow
 
 
 def test_no_second_disk_is_lost_while_a_node_has_yet_to_learn_which_replicas_it_lacks() -> None:

@@ -13,6 +13,8 @@ from trinamo.sim.world.network import Hub
 from trinamo.sim.world.trace import Trace
 from trinamo.world import Durability
 
+pytestmark = pytest.mark.slow
+
 NODES = [NodeId(name) for name in ("n1", "n2", "n3")]
 
 
@@ -46,7 +48,6 @@ async def start_without_the_first_node():
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.slow
 def test_a_server_that_stops_while_it_adds_a_node_starts_with_that_node():
     run_deterministically("start", stop_while_a_node_starts)
 

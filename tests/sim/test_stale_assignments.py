@@ -18,6 +18,8 @@ from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.placement.replica_assignment import LATE_ASSIGNMENTS
 from trinamo.world import Durability
 
+pytestmark = pytest.mark.slow
+
 NODES = N1, N2, N3, N4 = NodeId("n1"), NodeId("n2"), NodeId("n3"), NodeId("n4")
 LIMIT_S = 10.0  # of virtual time
 MOVE_S = 2.0  # enough for a whole move

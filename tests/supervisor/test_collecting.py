@@ -11,6 +11,8 @@ from supervisor.splits import BY_G, create, fill, record
 from supervisor.test_index_deliveries import ATTRIBUTES, entries
 from trinamo.supervisor.feed.collecting import COLLECTING_MAX_S, COLLECTING_S
 
+pytestmark = pytest.mark.slow
+
 
 class Writer:
     """Puts 50 items a second."""
@@ -50,7 +52,6 @@ async def steady(mode="settled"):
         yield cluster, writer
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "expected"), [("settled", 5), ("realistic", 40)])
 async def test_eight_changes_share_an_entry_if_reads_wait_for_the_index(autojump_clock, mode, expected):
     async with steady(mode) as (_, writer):
@@ -69,7 +70,6 @@ async def test_a_read_gets_the_collected_changes_at_once(autojump_clock):
         assert trio.current_time() == began
 
 
-@pytest.mark.slow
 async def test_a_new_index_lag_delays_only_later_writes(autojump_clock):
     async with steady() as (cluster, writer):
         await writer.put_until_collected()
@@ -80,7 +80,6 @@ async def test_a_new_index_lag_delays_only_later_writes(autojump_clock):
         assert writer.missing == 20
 
 
-@pytest.mark.slow
 async def test_stale_reads_are_no_older_than_their_fault_says(autojump_clock):
     async with steady() as (cluster, writer):
         await writer.put_until_collected()

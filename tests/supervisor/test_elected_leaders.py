@@ -10,6 +10,8 @@ from trinamo.partition.messages.splits import Purge
 from trinamo.supervisor.loop.control_context import LedPartition
 from trinamo.supervisor.splits.splitting import _must_purge
 
+pytestmark = pytest.mark.slow
+
 
 async def test_a_new_leader_purges_the_items_that_a_split_has_moved(autojump_clock, monkeypatch):
     async with running() as cluster:
@@ -30,7 +32,6 @@ async def test_a_new_leader_purges_the_items_that_a_split_has_moved(autojump_clo
         assert not successor.state.has_moved_items(route.end)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("applied_end", "wanted"), [(b"", True), (b"\x90", True), (b"\x80", False), (b"\x70", False)]
 )

@@ -4,6 +4,8 @@ import pytest
 
 from cluster.clusters import HERE, leads, running, spec, until
 
+pytestmark = pytest.mark.slow
+
 
 async def create(cluster, *names):
     tables = cluster.nodes[0].database.tables
@@ -34,7 +36,6 @@ async def test_each_node_leads_one_partition_of_each_new_table(autojump_clock):
             await until_led(cluster, [1, 1, 1], name)
 
 
-@pytest.mark.slow
 async def test_tables_with_one_partition_are_led_by_different_nodes(autojump_clock):
     names = [f"table{number}" for number in range(12)]
     async with running(spread_leaders=True) as cluster:
@@ -44,7 +45,6 @@ async def test_tables_with_one_partition_are_led_by_different_nodes(autojump_clo
         await until_led(cluster, [3, 3, 3, 3], *names)
 
 
-@pytest.mark.slow
 async def test_leaders_are_even_after_each_split_and_the_halves_have_different_leaders(autojump_clock):
     async with running(nodes=5, spread_leaders=True) as cluster:
         await create(cluster, "table")
@@ -57,7 +57,6 @@ async def test_leaders_are_even_after_each_split_and_the_halves_have_different_l
             assert source.replicas[0] != new.replicas[0]
 
 
-@pytest.mark.slow
 async def test_the_leaders_of_each_table_are_even_after_nodes_join_and_leave(autojump_clock):
     names = "one", "two", "three", "four"
     async with running(partitions=6, spread_leaders=True) as cluster:

@@ -13,6 +13,8 @@ from trinamo.partition.messages.history import Fill
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 BOUND = 60_000  # of each node
 NUMBERS = itertools.count()  # a put that changes nothing leaves no version
 
@@ -67,7 +69,6 @@ async def test_a_busy_table_displaces_only_older_versions_of_a_calm_one(autojump
         assert 0.8 * BOUND < sum(size for _, size in busy + calm[2:]) <= BOUND
 
 
-@pytest.mark.slow
 async def test_many_small_versions_are_removed_in_one_pass(autojump_clock):
     async with running(history_bytes=3 * 10_000, spread_leaders=True, partitions=3) as cluster:
         await with_recovery(cluster, "busy")
@@ -78,7 +79,6 @@ async def test_many_small_versions_are_removed_in_one_pass(autojump_clock):
         assert 7_500 < sum(size for _, size in versions(cluster, "busy")) <= 10_000
 
 
-@pytest.mark.slow
 async def test_held_versions_displace_no_others_and_stay_up_to_twice_the_bound(autojump_clock, monkeypatch):
     async with running(history_bytes=3 * BOUND) as cluster:
         for name in ("tab", "calm"):

@@ -108,6 +108,7 @@ async def test_all_requests_of_a_split_may_arrive_again_after_it(
         assert (await cluster.ask("DescribeTable", {"TableName": "tab"}))["Table"]["ItemCount"] == len(pks)
 
 
+@pytest.mark.slow
 async def test_a_partition_refuses_requests_for_a_split_or_an_index_that_it_does_not_have(autojump_clock):
     async with running() as cluster:
         await create(cluster, StreamSpecification=STREAM)

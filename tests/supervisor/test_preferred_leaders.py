@@ -8,12 +8,13 @@ from trinamo.server.control.leader_transfer import STOP_MAX_S, transfer_all
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.placement import preferred_leaders
 
+pytestmark = pytest.mark.slow
+
 
 def led(cluster: Cluster, name: str) -> int:
     return sum(replica.core.leads for replica in node(cluster, name).host.replicas.values())
 
 
-@pytest.mark.slow
 async def test_a_node_that_returns_leads_some_of_its_partitions_first_and_all_in_the_end(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -147,6 +147,7 @@ async def test_stamps_and_tombstones_move_with_a_split(autojump_clock):
         assert (await table.shown())["lost_writes"] == 12
 
 
+@pytest.mark.slow
 async def test_a_write_of_another_region_waits_for_the_lock_of_a_transaction(autojump_clock):
     async with global_table(EU) as table:
         await table.put(EU, "a", "in the transaction")

@@ -32,6 +32,8 @@ from trinamo.server.control.splits import split_table
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.feed.feed_workers import source_cursor
 
+pytestmark = pytest.mark.slow
+
 
 async def in_one_batch(cluster, route, *requests):
     """Return the answers or errors of requests that the leader evaluates together."""
@@ -65,7 +67,6 @@ async def test_a_split_is_cancelled_or_ends_the_range_but_never_both(autojump_cl
         assert len(record(cluster).partitions) == 1 + ends_first
 
 
-@pytest.mark.slow
 async def test_a_cursor_removes_the_backfill_records_up_to_it_and_no_more(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster, StreamSpecification=STREAM)
@@ -82,7 +83,6 @@ async def test_a_cursor_removes_the_backfill_records_up_to_it_and_no_more(autoju
         assert backfill_records(source) == 50
 
 
-@pytest.mark.slow
 async def test_a_split_is_completed_whose_range_an_earlier_version_has_ended(autojump_clock, monkeypatch):
     """That version did not store that all items have a record."""
     async with running() as cluster:
@@ -98,7 +98,6 @@ async def test_a_split_is_completed_whose_range_an_earlier_version_has_ended(aut
         assert await contents(cluster) == sorted((pk, "old") for pk in pks)
 
 
-@pytest.mark.slow
 async def test_a_partition_in_force_ignores_copies(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -111,7 +110,6 @@ async def test_a_partition_in_force_ignores_copies(autojump_clock):
         assert await contents(cluster) == [("k", "old")]
 
 
-@pytest.mark.slow
 async def test_an_item_that_has_moved_does_not_expire_in_the_old_partition(autojump_clock, monkeypatch):
     """Its stream would show the deletion of an item that may have been given more time."""
     async with running() as cluster:
@@ -130,7 +128,6 @@ async def test_an_item_that_has_moved_does_not_expire_in_the_old_partition(autoj
         assert feed.last_entry() == last
 
 
-@pytest.mark.slow
 async def test_short_outages_of_the_new_partition_do_not_add_up(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -150,7 +147,6 @@ async def test_short_outages_of_the_new_partition_do_not_add_up(autojump_clock, 
         assert len(failed) > 1
 
 
-@pytest.mark.slow
 async def test_kinesis_gets_the_changes_of_a_new_partition_after_the_backfill_records_are_gone(
     autojump_clock,
 ):
@@ -181,7 +177,6 @@ async def test_kinesis_gets_the_changes_of_a_new_partition_after_the_backfill_re
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.slow
 async def test_a_key_in_plain_json_is_refused_with_an_example(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -189,7 +184,6 @@ async def test_a_key_in_plain_json_is_refused_with_an_example(autojump_clock):
             await split_table(cluster, "tab", {"pk": ["k"]})
 
 
-@pytest.mark.slow
 async def test_a_partition_keeps_rows_of_its_last_split_only(autojump_clock):
     async with running() as cluster:
         await create(cluster)

@@ -27,6 +27,8 @@ from trinamo.partition.messages.splits import InheritCursors
 from trinamo.partition.reads import feed_progress
 from trinamo.server.control.splits import split_table
 
+pytestmark = pytest.mark.slow
+
 
 class LostPartition:
     """The first partition that gets a request of a kind answers nothing from then on, although its nodes live."""
@@ -44,7 +46,6 @@ class LostPartition:
         monkeypatch.setattr(Router, "_ask", fail)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("index", [None, "by-g"])
 @pytest.mark.parametrize("moment", [InheritCursors, Configure])
 async def test_the_index_and_the_stream_have_every_change_once(autojump_clock, monkeypatch, index, moment):
@@ -70,7 +71,6 @@ async def test_the_index_and_the_stream_have_every_change_once(autojump_clock, m
         assert table["ItemCount"] == table["GlobalSecondaryIndexes"][0]["ItemCount"] == len(pks)
 
 
-@pytest.mark.slow
 async def test_an_index_that_is_added_meanwhile_gets_all_items(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)

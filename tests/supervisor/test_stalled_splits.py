@@ -31,6 +31,8 @@ from trinamo.server.control.splits import split_table
 from trinamo.supervisor.feed.partition_settings import configure
 from trinamo.supervisor.splits.splitting import SplitWorker
 
+pytestmark = pytest.mark.slow
+
 
 async def create_beside(cluster, doomed):
     """Create a table that keeps its quorum without the nodes `doomed`, whose first split would have replicas on all of them."""
@@ -59,7 +61,6 @@ async def test_new_partitions_avoid_nodes_that_are_silent(autojump_clock):
         assert {node for route in record(cluster).partitions for node in route.replicas} == {"n1", "n2", "n3"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("moment", [Backfill, EndRange, InheritCursors, CountItems])
 async def test_a_split_whose_new_partition_loses_its_quorum_is_placed_anew(
     autojump_clock, monkeypatch, moment
@@ -85,7 +86,6 @@ async def test_a_split_whose_new_partition_loses_its_quorum_is_placed_anew(
         assert (await cluster.ask("DescribeTable", {"TableName": "tab"}))["Table"]["ItemCount"] == len(pks)
 
 
-@pytest.mark.slow
 async def test_a_split_that_lags_is_cancelled_before_writes_are_refused(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
     async with running() as cluster:
@@ -115,7 +115,6 @@ async def test_a_split_that_lags_is_cancelled_before_writes_are_refused(autojump
         assert await contents(cluster) == sorted([(pk, "old") for pk in pks[:-1]] + [(pks[-1], "99")])
 
 
-@pytest.mark.slow
 async def test_deletes_go_on_while_a_split_waits_for_space(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 50_000)
     async with running() as cluster:
@@ -135,7 +134,6 @@ async def test_deletes_go_on_while_a_split_waits_for_space(autojump_clock, monke
         assert await contents(cluster) == sorted((pk, "old") for pk in pks[50:])
 
 
-@pytest.mark.slow
 async def test_a_split_waits_for_an_index_that_is_stuck_and_writes_go_on(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
     async with running() as cluster:
@@ -158,7 +156,6 @@ async def test_a_split_waits_for_an_index_that_is_stuck_and_writes_go_on(autojum
         assert await contents(cluster, IndexName="by-g") == await contents(cluster)
 
 
-@pytest.mark.slow
 async def test_items_expire_at_once_after_a_split(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -175,7 +172,6 @@ async def test_items_expire_at_once_after_a_split(autojump_clock):
         assert await contents(cluster) == []
 
 
-@pytest.mark.slow
 async def test_a_split_that_lags_is_not_placed_anew_on_the_same_silent_node(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
     async with running() as cluster:
@@ -194,7 +190,6 @@ async def test_a_split_that_lags_is_not_placed_anew_on_the_same_silent_node(auto
         assert len(record(cluster).partitions) == 1
 
 
-@pytest.mark.slow
 async def test_a_cancelled_split_gives_its_space_back_while_the_disk_is_full(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -209,7 +204,6 @@ async def test_a_cancelled_split_gives_its_space_back_while_the_disk_is_full(aut
         assert len(record(cluster).partitions) == 1
 
 
-@pytest.mark.slow
 async def test_a_split_by_size_that_keeps_failing_is_tried_less_and_less_often(autojump_clock, monkeypatch):
     async def fail(worker, target, request):
         began.append(trio.current_time())

@@ -315,6 +315,7 @@ async def test_a_snapshot_has_each_item_once_although_a_partition_is_split(autoj
         assert len(keys) == len(set(keys)) == 10
 
 
+@pytest.mark.slow
 async def test_a_snapshot_fails_if_its_table_is_removed_meanwhile(autojump_clock: MockClock) -> None:
     async with running(partitions=3) as cluster:
         await node(cluster, "n1").database.tables.create(HERE, spec())

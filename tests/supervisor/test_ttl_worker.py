@@ -32,6 +32,8 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.tables import expiry_budget, ttl_worker
 from trinamo.wire import Message
 
+pytestmark = pytest.mark.slow
+
 G = KeyAttribute("g", "S")
 BY_G = IndexSpec("by-g", (G,), (), Projection("ALL"))
 DAY_S = 86_400
@@ -155,7 +157,6 @@ async def test_an_expired_item_is_deleted_once_and_the_feed_says_why(autojump_cl
         assert (deletions[0], sorted(deletions[1:])) == (users[0], service)
 
 
-@pytest.mark.slow
 async def test_the_leader_checks_expiry_against_uncommitted_writes(autojump_clock: MockClock) -> None:
     async with expiring_table() as one:
         leader = node(one.cluster, "n1")
@@ -178,7 +179,6 @@ async def test_the_leader_checks_expiry_against_uncommitted_writes(autojump_cloc
         ]
 
 
-@pytest.mark.slow
 async def test_a_later_deletion_by_a_user_is_not_taken_for_an_expiry(autojump_clock: MockClock) -> None:
     async with expiring_table() as one:
         leader = node(one.cluster, "n1")
@@ -191,7 +191,6 @@ async def test_a_later_deletion_by_a_user_is_not_taken_for_an_expiry(autojump_cl
         assert await one.deletions() == [(b"a", EXPIRED), (b"a", USER)]
 
 
-@pytest.mark.slow
 async def test_an_item_is_deleted_by_an_entry_later_than_its_expiry(autojump_clock: MockClock) -> None:
     async with expiring_table() as one:
         await one.write(*many(50, 1), *many(50, 2), *many(50, 0))
@@ -202,7 +201,6 @@ async def test_an_item_is_deleted_by_an_entry_later_than_its_expiry(autojump_clo
                 assert int(decode_item(change.old)["at"]["N"]) * 1_000_000 < change.clock
 
 
-@pytest.mark.slow
 async def test_the_next_leader_continues_deleting(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
@@ -224,7 +222,6 @@ async def test_the_next_leader_continues_deleting(
         assert sorted(deletions) == [(write.key, EXPIRED) for write in writes]
 
 
-@pytest.mark.slow
 async def test_advancing_the_clock_waits_for_a_leader(autojump_clock: MockClock) -> None:
     async with expiring_table() as one:
         await one.write(*many(10, DAY_S))
@@ -233,7 +230,6 @@ async def test_advancing_the_clock_waits_for_a_leader(autojump_clock: MockClock)
         assert one.held_by_leader() == {}
 
 
-@pytest.mark.slow
 async def test_no_item_expires_once_time_to_live_is_disabled(autojump_clock: MockClock) -> None:
     async with expiring_table() as one:
         await one.write(put(b"a", WITHIN_GRACE_S))
@@ -244,7 +240,6 @@ async def test_no_item_expires_once_time_to_live_is_disabled(autojump_clock: Moc
         assert set(one.held()) == {b"a"}
 
 
-@pytest.mark.slow
 async def test_only_the_leader_looks_for_expired_items(
     autojump_clock: MockClock,
 ) -> None:
@@ -263,7 +258,6 @@ async def test_only_the_leader_looks_for_expired_items(
         await until(one.cluster, lambda: replica(one.cluster, "n1", one.route.partition).expiries is None)
 
 
-@pytest.mark.slow
 async def test_a_global_index_that_is_behind_delays_deletions(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
@@ -281,7 +275,6 @@ async def test_a_global_index_that_is_behind_delays_deletions(
         await one.until_gone(*one.held())
 
 
-@pytest.mark.slow
 async def test_in_realistic_mode_expired_items_are_deleted_minutes_later(autojump_clock: MockClock) -> None:
     async with expiring_table("realistic") as one:
         writes = many(50, DAY_S)
@@ -295,7 +288,6 @@ async def test_in_realistic_mode_expired_items_are_deleted_minutes_later(autojum
         await one.until_gone(*(write.key for write in writes))
 
 
-@pytest.mark.slow
 async def test_an_expired_item_that_a_transaction_has_locked_is_deleted_later(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -320,7 +312,6 @@ async def test_an_expired_item_that_a_transaction_has_locked_is_deleted_later(
         await one.until_gone(b"a")
 
 
-@pytest.mark.slow
 async def test_a_new_leader_that_applies_the_time_to_live_late_looks_for_expired_items(
     autojump_clock: MockClock,
 ) -> None:
@@ -338,7 +329,6 @@ async def test_a_new_leader_that_applies_the_time_to_live_late_looks_for_expired
         assert replica(cluster, "n2", partition).expiries is not None
 
 
-@pytest.mark.slow
 async def test_items_that_did_not_fit_into_the_queue_expire_too(monkeypatch, autojump_clock):
     monkeypatch.setattr(ttl_worker, "ExpiryQueue", partial(expiry.ExpiryQueue, known_max=3))
     async with expiring_table() as one:
@@ -350,7 +340,6 @@ async def test_items_that_did_not_fit_into_the_queue_expire_too(monkeypatch, aut
         assert set(one.held()) == {b"kept"}
 
 
-@pytest.mark.slow
 async def test_the_queues_of_a_node_share_one_bound_and_all_items_expire(monkeypatch, autojump_clock):
     monkeypatch.setattr(expiry_budget, "NODE_KNOWN_MAX", 20)
     async with running(partitions=8) as cluster:

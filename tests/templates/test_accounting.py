@@ -349,6 +349,7 @@ def test_a_repeated_key_is_named_if_a_table_or_a_part_of_one_is_lost(tmp_path):
         ]
 
 
+@pytest.mark.slow
 def test_a_repeated_argument_of_a_table_is_named(tmp_path):
     text = """
         resource "aws_sqs_queue" "jobs" {

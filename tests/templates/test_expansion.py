@@ -7,6 +7,8 @@ import pytest
 from templates.declaring import Project, resource
 from templates.test_terraform import table
 
+pytestmark = pytest.mark.slow
+
 LONG = "x" * 200_000
 MEMORY_MAX = 60 << 20
 
@@ -51,13 +53,11 @@ def test_a_result_is_counted_before_it_is_built(kind, tmp_path):
         tracemalloc.stop()
 
 
-@pytest.mark.slow
 def test_a_pattern_that_backtracks_is_stopped_even_within_try(tmp_path):
     content = terraform(f'try(regex("^(a|aa)+$", "{"a" * 80}!"), "")')
     assert "regular expressions take more than 2 seconds" in Project(tmp_path, {"f": content}).refusal()
 
 
-@pytest.mark.slow
 def test_the_whole_value_of_an_argument_is_counted(tmp_path):
     content = terraform("[]", "for_each = [local.v24]")
     assert "to more than 100,000 values" in Project(tmp_path, {"f": content}).refusal()

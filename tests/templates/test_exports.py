@@ -64,6 +64,7 @@ def test_outputs_that_no_table_needs_do_not_reject_a_directory(tmp_path):
     assert project.names(".", shared="maps") == ["maps-copy", "books"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "others",
     [

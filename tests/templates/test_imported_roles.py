@@ -71,6 +71,7 @@ EXPORTERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("importer", IMPORTERS)
 @pytest.mark.parametrize("exporter", EXPORTERS)
 def test_an_imported_role_is_not_the_local_role_with_its_id(tmp_path, importer, exporter):

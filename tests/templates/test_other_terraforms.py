@@ -104,6 +104,7 @@ resource "aws_lambda_event_source_mapping" "changes" {
 """
 
 
+@pytest.mark.slow
 def test_an_awscc_table_has_the_properties_of_cloudformation(tmp_path):
     initial = Project(tmp_path, {"main.tf": CLOUD_CONTROL}).read()
     books = initial.tables[0]

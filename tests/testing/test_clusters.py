@@ -163,6 +163,7 @@ def test_errors_in_the_thread_are_raised_in_the_caller(threaded: ThreadCluster) 
         threaded.faults.isolate("n9")
 
 
+@pytest.mark.slow
 async def test_an_answer_without_a_body_is_an_empty_result(autojump_clock: MockClock) -> None:
     async with trinamo.testing.cluster() as cluster:
         resource = {

@@ -96,6 +96,7 @@ UNPARSED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNPARSED)
 def test_the_tests_of_another_project_are_not_parsed(tmp_path, name):
     write(tmp_path, UNPARSED[name])

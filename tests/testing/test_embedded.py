@@ -120,6 +120,7 @@ def test_coroutine_handlers_run_in_the_users_loop(backend):
     anyio.run(main, backend=backend)
 
 
+@pytest.mark.slow
 def test_an_exception_is_itself_under_asyncio_and_in_a_group_under_trio():
     async def main():
         async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster):
@@ -132,6 +133,7 @@ def test_an_exception_is_itself_under_asyncio_and_in_a_group_under_trio():
     assert [type(each) for each in group.value.exceptions] == [KeyError]
 
 
+@pytest.mark.slow
 def test_a_slow_request_blocks_no_other_task_and_can_be_canceled():
     async def main():
         async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
@@ -172,6 +174,7 @@ def test_a_task_that_is_canceled_again_and_again_leaves_no_cluster(moment):
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_a_started_cluster_serves_one_event_loop_after_another():
     async def count(cluster):
         async with connect(cluster) as db:
@@ -223,6 +226,7 @@ def test_a_directory_keeps_the_tables_and_is_locked_meanwhile(backend, tmp_path)
         assert anyio.run(read, backend=backend) == [{"id": 1}]
 
 
+@pytest.mark.slow
 @BACKENDS
 def test_a_directory_of_rocksdb_without_rocksdict_is_one_line(backend, tmp_path, monkeypatch):
     async def main():

@@ -36,6 +36,7 @@ def test_a_reset_can_return_to_a_snapshot_and_removes_nothing_if_that_is_gone():
         assert cluster.request("ListTables", {})["TableNames"] == ["before"]
 
 
+@pytest.mark.slow
 def test_a_shared_cluster_has_the_given_account_in_its_arns():
     with cluster_in_thread(shared=True, account="123456789012") as cluster:
         streamed = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}

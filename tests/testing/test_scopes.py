@@ -187,6 +187,7 @@ class Suite:
             (self.shared[case.sharing] if case.sharing else self.of_plain_tests).update(writes)
 
 
+@pytest.mark.slow
 @given(st.lists(CASES, min_size=1, max_size=25), st.booleans())
 def test_no_test_loses_the_data_of_a_live_scope_or_sees_that_of_an_ended_one(cases, writes_at_import):
     suite = Suite(cases)

@@ -9,6 +9,8 @@ from structlog.testing import capture_logs
 from testing.test_triggers import Recorder, ids, put
 from testing.test_triggers_as_lambda import with_orders
 
+pytestmark = pytest.mark.slow
+
 
 def warnings(logs):
     return [each["event"] for each in logs if each["log_level"] == "warning"]
@@ -32,7 +34,6 @@ async def test_a_shard_that_expired_while_the_trigger_was_away_is_a_gap(autojump
         assert again.show()["gaps"] == 1
 
 
-@pytest.mark.slow
 async def test_a_shard_that_expired_during_a_call_is_a_gap(autojump_clock):
     called, may_return, taken = trio.Event(), trio.Event(), []
 
@@ -54,7 +55,6 @@ async def test_a_shard_that_expired_during_a_call_is_a_gap(autojump_clock):
         assert (taken, trigger.show()["gaps"]) == (["read"], 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["GetRecords", "GetShardIterator", "DescribeStream", "ListStreams"])
 async def test_a_stream_that_cannot_be_read_is_one_warning(operation, autojump_clock):
     async with with_orders() as cluster, trio.open_nursery() as nursery:
@@ -66,7 +66,6 @@ async def test_a_stream_that_cannot_be_read_is_one_warning(operation, autojump_c
     assert warnings(logs) == ["trigger cannot read the stream"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fail", [sys.exit, pytest.fail])
 async def test_a_function_that_exits_has_failed(fail):
     async with with_orders() as cluster:

@@ -114,6 +114,7 @@ async def test_a_trigger_follows_every_stream_of_a_table_name() -> None:
         assert recorder.taken == ["a", "enabled True", "b"]
 
 
+@pytest.mark.slow
 async def test_records_that_match_no_filter_are_skipped() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())

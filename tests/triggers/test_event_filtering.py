@@ -57,6 +57,7 @@ def test_a_pattern_sees_the_leaves_of_a_record(image: dict[str, Any], expected: 
     assert matches(image) is expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "operator", "expected"),
     [

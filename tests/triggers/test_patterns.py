@@ -73,6 +73,7 @@ def test_patterns_match_records(pattern: dict[str, Any], matches: bool) -> None:
     assert Pattern(orjson.dumps(pattern).decode()).matches(RECORD) is matches
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "reason"),
     [

@@ -90,6 +90,7 @@ def test_a_copy_names_the_side_and_the_credentials_or_the_grant_that_it_lacks(
         }
 
 
+@pytest.mark.slow
 async def test_a_role_that_cannot_create_tables_starts_with_those_that_exist(autojump_clock, tmp_path):
     async with (
         alternator(roles=granting("SELECT parcels")) as engine,

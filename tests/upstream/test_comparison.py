@@ -160,6 +160,7 @@ async def test_invalid_requests_and_the_arns_of_streams_make_no_difference(engin
         assert (paths(cluster), shown(cluster)["compared"]) == ([], 7)
 
 
+@pytest.mark.slow
 async def test_an_item_that_has_expired_only_here_is_no_difference(engine, tmp_path):
     async with comparing(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))

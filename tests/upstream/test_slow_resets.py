@@ -21,6 +21,7 @@ async def remains(relay):
     return await relay.names(), (await relay.ask("ListBackups", {}))["BackupSummaries"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "code"),
     [

@@ -144,6 +144,7 @@ async def test_a_recording_lists_a_write_once_with_the_units_of_its_indexes(auto
         assert [each.write_units for each in cluster.meter.snapshot(recording="test").log] == [3 + 3 + 1]
 
 
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_failed_conditions_and_cancelled_transactions_cost_units(autojump_clock, fast):
     async with running() as cluster:

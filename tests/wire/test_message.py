@@ -171,6 +171,7 @@ WRONG: dict[str, list[Any]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "value"), [(name, value) for name in WRONG for value in WRONG[name]])
 def test_a_field_of_the_wrong_type_is_an_error(name: str, value: Any) -> None:
     tree = to_wire(SAMPLE)

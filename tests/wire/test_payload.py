@@ -22,6 +22,7 @@ _values = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(_values)
 def test_a_plain_value_is_decoded(value: Any) -> None:
     assert decode_payload(cbor2.dumps(value)) == value

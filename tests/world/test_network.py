@@ -130,6 +130,7 @@ async def test_a_waiting_receiver_gets_the_next_frame(pair: Pair) -> None:
     assert got == [frame(1)]
 
 
+@pytest.mark.slow
 async def test_a_cancelled_receiver_loses_no_frame(pair: Pair) -> None:
     with trio.move_on_after(0):
         await pair.far.receive()
@@ -190,6 +191,7 @@ async def test_closing_wakes_the_receivers_at_both_ends(pair: Pair) -> None:
     await refuses_to_send(pair.far)
 
 
+@pytest.mark.slow
 async def test_closing_wakes_a_waiting_sender(pair: Pair) -> None:
     async def flood_until_end() -> None:
         with trio.fail_after(LIMIT_S), pytest.raises(LinkDown):
@@ -236,6 +238,7 @@ async def test_a_channel_closes_when_its_handler_returns(
     await refuses_to_receive(channel)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [LinkDown, WireError])
 async def test_an_error_of_one_handler_closes_only_its_channel(
     neighbourhood: Neighbourhood, nursery: trio.Nursery, error: type[Exception]
@@ -286,6 +289,7 @@ async def test_a_severed_node_can_neither_connect_nor_be_reached(pair: Pair, nur
         await pair.near_network.connect(N2)
 
 
+@pytest.mark.slow
 async def test_a_restarted_node_can_be_reached_through_its_new_network(
     neighbourhood: Neighbourhood, nursery: trio.Nursery, pair: Pair
 ) -> None:

@@ -110,6 +110,7 @@ async def test_an_incomplete_frame_is_never_delivered(nursery: trio.Nursery) -> 
     assert await outcome_of(nursery, GOOD + GOOD[:-1]) == ([GOOD], LinkDown)
 
 
+@pytest.mark.slow
 async def test_a_sender_cancelled_within_a_frame_ends_the_channel(nursery: trio.Nursery) -> None:
     port = await serve(nursery, ignore)
     channel = await TcpNetwork(N2, port).connect(N1)
@@ -233,6 +234,7 @@ async def test_a_port_for_http_is_recognised(nursery: trio.Nursery, monkeypatch:
             await TcpNetwork(N2, TcpPort(addresses, SECRET, tls)).connect(N1)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="other kernels have no such limit")
 async def test_a_channel_ends_when_the_other_machine_takes_nothing_more(
     nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch

@@ -193,6 +193,7 @@ def test_a_request_needs_the_action_that_iam_asks_for(tmp_path, sent, action):
     assert level(tmp_path, inline(action), sent) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "expected"),
     [
@@ -370,6 +371,7 @@ def test_a_table_that_no_role_may_use_gets_advice(tmp_path, policies, expected):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("policy", "expected"),
     [

@@ -73,6 +73,7 @@ def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(
     assert remedy.endswith("(the table local matches no single deployed table)")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sent", "expected"),
     [
@@ -90,6 +91,7 @@ def test_a_mocked_table_is_matched_by_a_key_or_an_index_that_no_other_table_has(
     assert level(tmp_path, sam(lend, Books=unnamed, Drafts=unnamed), sent, is_mocked=True) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_mocked", [False, True])
 @pytest.mark.parametrize("name", ["local", "books"])
 @pytest.mark.parametrize(("action", "expected"), [("GetItem", "advice"), ("DeleteItem", "")])

@@ -56,6 +56,7 @@ async def test_a_backup_is_made_described_and_deleted(autojump_clock):
         assert await db.listed() == []
 
 
+@pytest.mark.slow
 @fact("backups.5", "backups.8", "backups.9", "backups.14")
 async def test_a_backup_has_the_writes_before_its_answer_and_outlives_its_table(autojump_clock):
     async with database(partitions=2) as db:
@@ -203,6 +204,7 @@ async def test_policies_and_faults_apply_to_backups(autojump_clock):
             assert "explicit deny" in (await refused(call))[1]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("frozen_wall_clock")
 @fact("backups.12", "backups.13", "backups.15", "backups.40", "backups.41", "backups.42", "backups.50")
 async def test_in_realistic_mode_backups_follow_the_status_of_their_table(autojump_clock):
@@ -377,6 +379,7 @@ async def test_a_reset_removes_the_backups_of_its_account_and_region(autojump_cl
         assert all(each.is_spare for each in db.cluster.nodes[0].view.tables.values())
 
 
+@pytest.mark.slow
 async def test_a_snapshot_has_the_backups_of_its_time_but_no_history(autojump_clock):
     async with database() as db:
         await db.create()

@@ -129,6 +129,7 @@ async def test_bulk_puts_are_repeated_listed_and_refused(autojump_clock):
         assert listed == [[second, "COMPLETED"], [first, "FAILED"]]
 
 
+@pytest.mark.slow
 @fact("imports.28", "imports.29", "imports.31")
 async def test_a_slow_bulk_put_is_cancelled_or_loses_its_table(autojump_clock):
     async with with_bucket(mode="realistic") as jobs:

@@ -171,6 +171,7 @@ async def test_an_export_outlives_its_table(autojump_clock):
         assert await jobs.ask("ListExports", {}) == {"ExportSummaries": []}
 
 
+@pytest.mark.slow
 @fact("exports.14", "exports.15")
 async def test_a_token_counts_for_eight_hours(autojump_clock):
     async with with_bucket() as jobs:
@@ -189,6 +190,7 @@ async def test_a_token_counts_for_eight_hours(autojump_clock):
         assert (await jobs.export(ClientToken="t"))["ExportArn"] != first["ExportArn"]
 
 
+@pytest.mark.slow
 @fact("exports.11", "imports.7")
 @pytest.mark.parametrize(("kind", "count"), [("export", 300), ("import", 50)])
 def test_running_jobs_are_limited_and_never_forgotten(kind, count):
@@ -295,6 +297,7 @@ async def test_wrong_requests_are_refused(autojump_clock):
         assert not jobs.objects
 
 
+@pytest.mark.slow
 @fact("exports.20")
 async def test_wrong_periods_are_refused(autojump_clock):
     async with with_bucket() as jobs:
@@ -322,6 +325,7 @@ async def test_wrong_periods_are_refused(autojump_clock):
             assert (code, text in message) == (BAD_TIME, True), message
 
 
+@pytest.mark.slow
 @fact("exports.27", "exports.28")
 async def test_a_filter_chooses_items_and_attributes(autojump_clock):
     table = [item(number, pk, v=str(number % 2)) for number in range(6) for pk in "ab"]
@@ -440,6 +444,7 @@ async def test_a_prefix_has_3_characters_to_948_bytes(autojump_clock):
             assert (await jobs.export(S3Prefix=prefix))["ExportStatus"] == "COMPLETED"
 
 
+@pytest.mark.slow
 @fact("exports.44", "exports.45")
 async def test_an_export_time_is_between_the_start_of_pitr_and_now(autojump_clock):
     async with with_bucket(mode="realistic") as jobs:

@@ -241,6 +241,7 @@ async def test_csv_has_strings_except_for_keys(autojump_clock):
 A = {"a": {"S": "1"}}
 
 
+@pytest.mark.slow
 @fact("imports.15", "imports.16", "imports.17", "imports.19")
 @pytest.mark.parametrize(
     ("name", "content", "expected"),

@@ -114,6 +114,7 @@ def export(client: Any, table: str) -> dict[str, Any]:
     return {"TableArn": ARN + table, "S3Bucket": "no-such-bucket", "ClientToken": uuid.uuid4().hex}
 
 
+@pytest.mark.slow
 @fact("integrations.12", "integrations.13", "integrations.14", "tables.24")
 def test_an_export_fails_because_its_bucket_is_missing(
     client: Any, table: str, export: dict[str, Any]
@@ -365,6 +366,7 @@ def test_in_realistic_mode_contributor_insights_take_time(db: Any) -> None:
     wait_until(lambda: status() == "ENABLED", "contributor insights are enabled", WAIT_S)
 
 
+@pytest.mark.slow
 @fact("integrations.53")
 def test_contributor_insights_are_listed_page_by_page(url: str) -> None:
     client = clients.connect(url, account="5" * 12)

@@ -75,6 +75,7 @@ async def test_a_table_is_restored_to_each_second_and_to_now(autojump_clock):
             assert await db.items(f"copy{number}") == state
 
 
+@pytest.mark.slow
 @fact("backups.75")
 async def test_in_realistic_mode_the_latest_restorable_time_is_five_minutes_ago(autojump_clock):
     async with database(mode="realistic") as db:
@@ -92,6 +93,7 @@ async def test_in_realistic_mode_the_latest_restorable_time_is_five_minutes_ago(
         assert [sorted(await db.items(name)) for name in ("first", "second")] == [["a"], ["a", "b"]]
 
 
+@pytest.mark.slow
 async def test_the_window_shrinks_when_the_histories_are_too_large(autojump_clock):
     async with database(history_bytes=20_000) as db:
         await db.create()
@@ -191,6 +193,7 @@ async def test_an_account_runs_fifty_restores_at_a_time(autojump_clock, monkeypa
         assert await refused(db.rewind()) == ("LimitExceededException", text)
 
 
+@pytest.mark.slow
 @fact("backups.80", "backups.81", "backups.82")
 async def test_a_restored_table_keeps_its_shape_and_loses_its_other_settings(autojump_clock):
     async with database() as db:
@@ -239,6 +242,7 @@ async def test_a_restored_table_keeps_its_shape_and_loses_its_other_settings(aut
                 assert "Status': 'DISABLED" in str(await call(TableName=name))
 
 
+@pytest.mark.slow
 @fact("backups.90", "backups.91", "backups.93")
 async def test_overrides_choose_indexes_and_capacity(autojump_clock):
     async with database() as db:

@@ -134,6 +134,7 @@ def test_a_snapshot_can_be_of_one_account_and_region(server: Server, db: Any) ->
     assert contents(db, "orders") == []
 
 
+@pytest.mark.slow
 def test_a_reset_drops_tables_faults_snapshots_and_the_advance_of_the_clock(server: Server, db: Any) -> None:
     clients.create_table(db, "orders", sort_type="N")
     id_ = server.change("snapshot")["id"]
@@ -146,6 +147,7 @@ def test_a_reset_drops_tables_faults_snapshots_and_the_advance_of_the_clock(serv
     assert server.try_change("restore", id=id_) == (400, {"error": f"there is no snapshot {id_!r}"})
 
 
+@pytest.mark.slow
 def test_invalid_snapshot_requests_are_refused(server: Server) -> None:
     for body in ({}, {"id": 1}, {"id": "s1", "more": 1}):
         assert server.try_change("restore", **body)[0] == 400

@@ -81,6 +81,7 @@ def _update(text: str, size: int = 0) -> tuple[str, dict[str, Any]]:
 _DELETE: tuple[str, dict[str, Any]] = ("DeleteItem", {"Key": item(1, "w")})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "write", "expected"),
     [
@@ -146,6 +147,7 @@ def test_a_batch_costs_the_sum_of_its_parts_for_each_table(client: Any, table: s
     assert write(*deletes) == [2 + 1] * 2
 
 
+@pytest.mark.slow
 @fact("capacity.12", "capacity.13", "capacity.14")
 def test_a_page_costs_the_sum_of_what_it_read(client: Any, table: str) -> None:
     load(client, table, [sized(sk, 500) for sk in range(1, 10)])
@@ -301,6 +303,7 @@ def test_a_batch_adds_up_each_index(client: Any, indexed: str) -> None:
     assert [split(each, indexed) for each in answer["ConsumedCapacity"]] == [(8, {"all": 8, "keys": 3})]
 
 
+@pytest.mark.slow
 @fact("capacity.23", "capacity.24", "capacity.13", "capacity.14")
 def test_reading_a_local_index_costs_its_entries_and_what_is_fetched(client: Any, indexed: str) -> None:
     load(client, indexed, [sized(sk, 3000, "q", n=N, s=S) for sk in (1, 2, 3)])

@@ -54,6 +54,7 @@ async def test_units_settings_and_returned_items(autojump_clock):
         ]
 
 
+@pytest.mark.slow
 @fact("metrics.4", "metrics.5", "metrics.6")
 async def test_throttles(autojump_clock):
     plenty = {"ProvisionedThroughput": {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1000}}
@@ -95,6 +96,7 @@ async def test_errors(autojump_clock):
         assert found["system_errors"] == {"plain GetItem": 1}
 
 
+@pytest.mark.slow
 @fact("metrics.12", "metrics.13")
 async def test_expiry_and_streams(autojump_clock):
     async with running() as cluster:
@@ -113,6 +115,7 @@ async def test_expiry_and_streams(autojump_clock):
         assert found["returned_bytes"]["plain GetRecords"] > 600
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("frozen_wall_clock")
 @fact("metrics.14")
 async def test_replication(autojump_clock):

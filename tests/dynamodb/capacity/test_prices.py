@@ -39,6 +39,7 @@ async def test_requests_on_demand(autojump_clock, settings, write, read):
         assert await million(cluster) == pytest.approx(read)
 
 
+@pytest.mark.slow
 @fact("prices.3", "prices.4", "prices.5")
 @pytest.mark.parametrize(("settings", "write", "read"), [({}, 0.4745, 0.0949), (IA, 0.5913, 0.1168)])
 async def test_idle_capacity_is_paid(autojump_clock, settings, write, read):
@@ -88,6 +89,7 @@ async def test_failures_are_paid_unless_they_are_throttled_or_invalid(autojump_c
         assert await million(cluster) == 0
 
 
+@pytest.mark.slow
 @fact("prices.9", "prices.14", "prices.15")
 async def test_streams_are_paid_by_the_call_but_triggers_and_expiry_are_free(autojump_clock):
     async with running() as cluster:
@@ -134,6 +136,7 @@ async def test_vector_indexes_are_paid_by_the_byte(autojump_clock, settings, uni
         assert await million(cluster) == pytest.approx(search * 1e6 / 1024**2)
 
 
+@pytest.mark.slow
 @fact("prices.7")
 @pytest.mark.parametrize(("settings", "expected"), [({}, 5.00), (IA, 6.24)])
 async def test_replicated_writes_cost_as_much_as_others(autojump_clock, settings, expected):
@@ -158,6 +161,7 @@ async def test_an_expired_item_is_paid_where_its_deletion_is_replicated(autojump
         assert (totals["write_units"], totals["replicated_write_units"]) == (0, 1)
 
 
+@pytest.mark.slow
 async def test_the_month_of_a_table_depends_only_on_its_own_traffic(autojump_clock):
     async with running() as cluster:
         for table in PLAIN, ORDERS:

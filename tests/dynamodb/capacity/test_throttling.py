@@ -49,6 +49,7 @@ def no_real_time():
 # Provisioned
 
 
+@pytest.mark.slow
 @fact("throttling.3", "throttling.5", "throttling.7", "throttling.31", "throttling.38", "throttling.39")
 @pytest.mark.parametrize("partitions", [1, 4])
 async def test_five_write_units_take_1500_writes_after_ten_minutes_and_then_five_a_second(
@@ -109,6 +110,7 @@ async def test_another_account_uses_the_capacity_of_the_owner(autojump_clock):
         assert (await refusal(t.put("b"))).code == PROVISIONED
 
 
+@pytest.mark.slow
 @fact("throttling.25")
 async def test_initial_items_backups_restores_and_expiry_consume_nothing(autojump_clock, tmp_path):
     async with table(**units(1, 1)) as t:

@@ -122,6 +122,7 @@ async def test_a_node_that_starts_again_has_what_its_tables_have_saved(autojump_
             assert 41 <= await admitted(each.put) <= 45
 
 
+@pytest.mark.slow
 @fact("throttling.18")
 async def test_the_rest_of_a_cost_reaches_the_buckets_on_another_node(autojump_clock):
     async with table(nodes=3, **units(1, 100)) as t:

@@ -193,6 +193,7 @@ def test_an_update_that_the_item_does_not_allow_changes_nothing(
     assert unordered(stored) == unordered(ITEM)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "created"),
     [

@@ -208,6 +208,7 @@ EXPECTED = [
 ]
 
 
+@pytest.mark.slow
 @fact("expressions.242")
 @pytest.mark.parametrize(("expected", "met"), EXPECTED)
 def test_a_write_happens_only_if_expected_is_true(

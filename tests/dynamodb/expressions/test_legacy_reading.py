@@ -78,6 +78,7 @@ def test_key_conditions_can_be_combined_with_other_expressions(client: Any, numb
     assert answer["ScannedCount"] == 10
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("conditions", "reported"),
     [
@@ -169,6 +170,7 @@ def stored(client: Any, standing: str) -> str:
     return standing
 
 
+@pytest.mark.slow
 @fact("expressions.230", "expressions.231")
 @pytest.mark.parametrize(
     "names", [["a"], ["size", "sk"], ["m.k"], ["m"], ["l[0]", "pk"], ["a", "gone"], ["gone"], ["m.x", "a"]]

@@ -143,6 +143,7 @@ CODES: Item = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "reported"),
     [

@@ -230,6 +230,7 @@ def test_an_update_without_actions_creates_an_item_or_changes_nothing(client: An
     assert call(client, "GetItem", key) == {"Item": item(1, x={"S": "x"})}
 
 
+@pytest.mark.slow
 @fact("items.16", "items.30", "items.31")
 @pytest.mark.parametrize(
     ("operation", "request_"),

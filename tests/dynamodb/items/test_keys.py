@@ -128,6 +128,7 @@ def test_a_batch_reports_invalid_keys_of_puts_as_a_mismatch(client: Any, standin
         assert code_and_text(refusal(client, *writes(standing, put)[1]))[0] == VE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "kind", "name"),
     [
@@ -147,6 +148,7 @@ def test_empty_key_attributes_are_refused(client: Any, binary: str, key: Item, k
         assert code_and_text(refusal(client, operation, request)) == (VE, text), operation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "text"),
     [
@@ -179,6 +181,7 @@ def test_the_limit_of_strings_counts_bytes(client: Any, standing: str) -> None:
     )
 
 
+@pytest.mark.slow
 @fact("values.41")
 @pytest.mark.parametrize("spelling", ["1", "1.0", "10E-1", "+1", "01", "0.1e1"])
 def test_keys_are_equal_as_numbers(client: Any, standing: str, spelling: str) -> None:
@@ -192,6 +195,7 @@ def test_keys_are_equal_as_numbers(client: Any, standing: str, spelling: str) ->
     }
 
 
+@pytest.mark.slow
 @fact("values.24")
 @pytest.mark.parametrize("kind", ["SS", "NS", "BS", "BOOL", "NULL", "L", "M"])
 def test_only_scalars_with_an_order_are_key_attributes(client: Any, name: str, kind: str) -> None:

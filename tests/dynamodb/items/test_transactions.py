@@ -268,6 +268,7 @@ def test_placeholders_without_an_expression_are_ignored(client: Any, standing: s
             assert read(client, get(standing, key, **names)) == {"Responses": [found]}
 
 
+@pytest.mark.slow
 @fact("transactions.20")
 @pytest.mark.parametrize("levels", [32, 60])
 def test_a_deep_value_cancels_an_update_and_is_allowed_in_a_check(

@@ -239,6 +239,7 @@ def test_an_invalid_value_of_a_starting_key_is_reported_before_errors_of_the_tab
 # --- depth
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "fits"),
     [

@@ -439,6 +439,7 @@ def test_a_vector_index_cannot_be_selected(client: Any, name: str) -> None:
     assert error == (VE, "Scan operation not supported on this index type")
 
 
+@pytest.mark.slow
 @fact("partiql.163")
 def test_a_multi_attribute_key_is_reported_before_a_function(client: Any, name: str) -> None:
     keys = [{"AttributeName": key, "KeyType": "HASH"} for key in ("pk", "sk")]

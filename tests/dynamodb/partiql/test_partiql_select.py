@@ -212,6 +212,7 @@ def test_a_strong_read_costs_twice_as_much(client: Any, herd: str) -> None:
 # --- order
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tail", "found"),
     [
@@ -275,6 +276,7 @@ def test_pages_return_every_item_once_and_in_order(
     assert all(len(page["Items"]) <= limit for page in pages)
 
 
+@pytest.mark.slow
 @fact("partiql.45")
 @pytest.mark.parametrize(
     ("where", "sizes"),
@@ -293,6 +295,7 @@ def test_no_page_follows_the_last_possible_key(client: Any, herd: str, where: st
     assert [len(page["Items"]) for page in pages] == sizes
 
 
+@pytest.mark.slow
 @fact("partiql.55")
 def test_a_page_ends_at_one_megabyte(client: Any, table: str) -> None:
     load(client, table, [item(sk, w={"S": "x" * 300_000}) for sk in range(5)])

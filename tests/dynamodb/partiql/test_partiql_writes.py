@@ -183,6 +183,7 @@ def test_delete_with_a_false_condition_fails(client: Any, put: str) -> None:
 # --- RETURNING
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "items"),
     [

@@ -255,6 +255,7 @@ REFUSED: list[Any] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", [False, True])
 @pytest.mark.parametrize(("change", "error"), REFUSED)
 def test_signatures_with_another_key_or_scope_are_refused(
@@ -390,6 +391,7 @@ def test_a_signed_control_request_is_performed(guarded: str) -> None:
     assert post(guarded, other).status == 401
 
 
+@pytest.mark.slow
 def test_commands_sign_control_requests(guarded: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", LASTING.key)
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", LASTING.secret)

@@ -371,6 +371,7 @@ def test_a_stream_has_a_policy_of_its_own(
     assert result(lambda: other.describe_stream(StreamArn=stream)) == ""
 
 
+@pytest.mark.slow
 @fact("integrations.76", "access.79")
 def test_without_a_grant_some_operations_are_only_for_the_owner(
     accounts: tuple[Any, Any], shared: str

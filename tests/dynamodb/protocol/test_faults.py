@@ -193,6 +193,7 @@ def test_a_conflict_is_what_a_running_transaction_would_answer(server: Server, d
     assert get(db, 1) is None  # reads never conflict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "pages"), [({"items": 3}, [3, 3, 3, 1]), ({"bytes": 18}, [3, 3, 3, 1])])
 def test_pages_can_be_made_small(server: Server, db: Any, limit: dict[str, int], pages: list[int]) -> None:
     clients.load(db, TABLE, [item(sk) for sk in range(10)])
@@ -315,6 +316,7 @@ def test_advancing_the_clock_changes_the_times_that_users_see(server: Server, db
     db.delete_table(TableName=name)
 
 
+@pytest.mark.slow
 @fact("transactions.55")
 def test_a_token_is_valid_for_ten_minutes(server: Server, db: Any) -> None:
     def count() -> str:
@@ -338,6 +340,7 @@ def test_a_token_is_valid_for_ten_minutes(server: Server, db: Any) -> None:
 # -- invalid requests --------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "text"),
     [
@@ -419,6 +422,7 @@ def test_a_stale_read_returns_an_old_item_and_a_strong_read_the_current_one(serv
     assert db.batch_get_item(RequestItems=request)["Responses"][TABLE] == [then[0]]
 
 
+@pytest.mark.slow
 def test_conditions_and_updates_never_use_stale_items(server: Server, db: Any) -> None:
     put(db, 1)
     server.change("faults", verb="stale_reads", lag_ms=30_000)

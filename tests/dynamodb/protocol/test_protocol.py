@@ -293,6 +293,7 @@ def test_a_cors_preflight_is_granted(url: str) -> None:
     assert bare.headers["access-control-allow-methods"] is None
 
 
+@pytest.mark.slow
 @fact("protocol.25", "protocol.26")
 @pytest.mark.parametrize(("method", "body", "headers", "path", "status"), EVERY_KIND[:-1])
 def test_answers_allow_any_origin(
@@ -444,6 +445,7 @@ FAILED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "body", "error"),
     [
@@ -542,6 +544,7 @@ def faulty() -> Iterator[server.Server]:
         yield running
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "status", "error", "reasons"),
     [

@@ -237,6 +237,7 @@ def test_operations_on_items_report_names_as_constraints(
     assert error == (VE, envelope(violated("tableName", name, constraint)))
 
 
+@pytest.mark.slow
 @fact("protocol.134")
 @pytest.mark.parametrize("operation", ON_ITEMS)
 def test_table_names_have_3_to_255_characters_for_operations_on_items(client: Any, operation: str) -> None:

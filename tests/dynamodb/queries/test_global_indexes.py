@@ -351,6 +351,7 @@ def test_an_update_cannot_copy_a_value_of_the_wrong_type_to_an_index_key(client:
     assert code_and_text(refusal(client, "UpdateItem", update)) == (VE, text)
 
 
+@pytest.mark.slow
 @fact("global.28")
 @pytest.mark.parametrize("index", INDEXES)
 def test_segments_cover_the_index_without_overlaps(client: Any, indexed: str, index: str) -> None:
@@ -534,6 +535,7 @@ def throughput(answer: dict[str, Any]) -> tuple[int, int]:
     return found["ReadCapacityUnits"], found["WriteCapacityUnits"]
 
 
+@pytest.mark.slow
 @fact("global.47", "global.53")
 def test_the_throughput_of_an_index_changes(client: Any, name: str) -> None:
     indexes = [declared("by-s", Global(("s",)), ProvisionedThroughput=units(3, 4))]

@@ -91,6 +91,7 @@ WRITES: list[tuple[str, dict[str, Any], Item | None]] = [
 ]
 
 
+@pytest.mark.slow
 @fact("local.7", "local.8", "local.9")
 @pytest.mark.parametrize(("operation", "request_", "left"), WRITES)
 def test_every_write_updates_the_indexes(
@@ -129,6 +130,7 @@ def test_a_table_describes_its_local_indexes(client: Any, indexed: str) -> None:
 # --- key conditions and order
 
 
+@pytest.mark.slow
 @fact("local.12")
 @pytest.mark.parametrize(
     ("index", "condition", "values", "expected"),
@@ -165,6 +167,7 @@ def test_a_condition_on_the_index_key_reads_a_range_in_its_order(
 # --- pages
 
 
+@pytest.mark.slow
 @fact("local.13", "local.14", "local.15")
 @pytest.mark.parametrize("index", LOCAL)
 @pytest.mark.parametrize("forward", [True, False])
@@ -195,6 +198,7 @@ MISMATCH = "The provided key element does not match the schema"
 START: Item = {"pk": {"S": "a"}, "sk": {"N": "0"}, "n": {"N": "3"}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "condition", "text"),
     [
@@ -286,6 +290,7 @@ def test_segments_cover_an_index_without_splitting_partition_key_values(client: 
 # --- returned attributes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "expected"),
     [
@@ -352,6 +357,7 @@ def test_a_filter_is_applied_to_the_item_after_the_limit(client: Any, indexed: s
 # --- errors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "text"),
     [
@@ -434,6 +440,7 @@ def test_a_scan_of_a_missing_index_is_refused(client: Any, indexed: str, standin
         assert code_and_text(refusal(client, "Scan", request)) == (VE, text)
 
 
+@pytest.mark.slow
 @fact("local.5")
 def test_a_table_can_have_five_local_indexes(client: Any, name: str) -> None:
     five = {f"index{number}": Local(f"k{number}", "N") for number in range(5)}

@@ -147,6 +147,7 @@ def test_a_page_holds_one_megabyte_of_what_was_read(client: Any, table: str) -> 
                 assert read == [str(sk) for sk in range(8)]
 
 
+@pytest.mark.slow
 @fact("reading.21", "reading.22", "reading.90")
 def test_one_megabyte_exactly_does_not_end_a_page(client: Any, table: str) -> None:
     quarter = 262_144
@@ -221,6 +222,7 @@ OUTSIDE = "The provided starting key is outside query boundaries based on provid
 NOT_IN_RANGE = "The provided starting key does not match the range key predicate"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "of_query", "of_scan"),
     [
@@ -258,6 +260,7 @@ def test_invalid_starting_keys_are_refused(
         assert code_and_text(refusal(client, "Scan", scan)) == (VE, of_scan)
 
 
+@pytest.mark.slow
 @fact("reading.45")
 @pytest.mark.parametrize(
     ("condition", "inside", "outside"),
@@ -321,6 +324,7 @@ def test_reading_nothing_consumes_the_minimum(client: Any, standing: str) -> Non
             assert answer["ConsumedCapacity"] == {"TableName": standing, "CapacityUnits": units}
 
 
+@pytest.mark.slow
 @fact("reading.6", "reading.83")
 def test_more_segments_than_keys_leave_some_empty(client: Any, filled: str) -> None:
     counts = [
@@ -332,6 +336,7 @@ def test_more_segments_than_keys_leave_some_empty(client: Any, filled: str) -> N
     assert call(client, "Scan", request)["Count"] in (0, 1, 10)
 
 
+@pytest.mark.slow
 @fact("reading.4", "reading.5", "reading.7")
 def test_segments_cover_the_table_without_splitting_partition_key_values(client: Any, table: str) -> None:
     load(client, table, [item(sk, str(pk)) for pk in range(20) for sk in range(3)])

@@ -309,6 +309,7 @@ async def test_in_realistic_mode_replicas_are_seen_in_transition(autojump_clock)
         assert await table.replicas() == {}
 
 
+@pytest.mark.slow
 @fact("regions.38")
 async def test_a_new_replica_whose_source_is_reset_gets_another_or_vanishes(autojump_clock):
     async with global_table(EU) as table:
@@ -328,6 +329,7 @@ async def test_a_new_replica_whose_source_is_reset_gets_another_or_vanishes(auto
 # -- settings -----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @fact("regions.62", "regions.70", "regions.64", "regions.97")
 async def test_shared_settings_spread_from_any_region_and_local_ones_stay(autojump_clock):
     shared = ("AttributeDefinitions", "OnDemandThroughput", "WarmThroughput", "TableClassSummary")
@@ -376,6 +378,7 @@ async def test_shared_settings_spread_from_any_region_and_local_ones_stay(autoju
             await on_arn(table, EU, "GetResourcePolicy")
 
 
+@pytest.mark.slow
 @fact("regions.30", "regions.63", "regions.9", "regions.65", "regions.66", "regions.67", "regions.62")
 async def test_a_provisioned_table_needs_auto_scaling_and_its_replicas_may_override_reads(autojump_clock):
     async def overrides(asked=US, other=EU):
@@ -425,6 +428,7 @@ async def test_a_plain_table_keeps_its_mode_of_settings(autojump_clock):
             assert (await table.describe())["GlobalTableSettingsReplicationMode"] == mode
 
 
+@pytest.mark.slow
 @fact("backups.56")
 async def test_a_table_that_is_restored_from_a_replica_is_plain(autojump_clock):
     async with global_table(EU) as table:
@@ -446,6 +450,7 @@ async def test_a_table_that_is_restored_from_a_replica_is_plain(autojump_clock):
 # -- disassociation -----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @fact(
     "regions.78",
     "regions.79",
@@ -563,6 +568,7 @@ async def test_where_regions_share_their_tables_replicas_are_names_of_one_table(
         )
 
 
+@pytest.mark.slow
 @fact("regions.97", "regions.96", "integrations.30")
 def test_boto3_reaches_each_replica_by_the_region_of_its_signature():
     with trinamo.testing.cluster_in_thread(nodes=1, shared=False) as cluster:

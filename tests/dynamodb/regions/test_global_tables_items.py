@@ -35,6 +35,7 @@ async def test_in_settled_mode_an_update_builds_on_that_of_another_region(autoju
         assert (await table.shown())["lost_writes"] == 0
 
 
+@pytest.mark.slow
 @fact("regions.14", "regions.19")
 async def test_in_realistic_mode_writes_arrive_within_a_second_and_partitions_overtake_each_other(
     autojump_clock,
@@ -83,6 +84,7 @@ async def transact(table, region, action):
     await table.cluster.request("TransactWriteItems", {"TransactItems": action}, region=region)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_transaction", [False, True])
 async def test_a_write_that_changes_nothing_and_the_delete_of_a_missing_item_win(
     autojump_clock, in_transaction
@@ -156,6 +158,7 @@ async def test_another_region_may_see_a_part_of_a_transaction(autojump_clock):
         assert {0, 12} < seen
 
 
+@pytest.mark.slow
 @fact("regions.21")
 async def test_streams_have_the_writes_of_all_regions_once_and_do_not_say_from_where(autojump_clock):
     async with global_table(EU, AP) as table:
@@ -171,6 +174,7 @@ async def test_streams_have_the_writes_of_all_regions_once_and_do_not_say_from_w
         assert [link["writes"] for link in (await table.shown())["links"]] == [1] * 6
 
 
+@pytest.mark.slow
 @fact("regions.23")
 async def test_an_expiry_is_a_replicated_delete(autojump_clock):
     async with global_table(EU) as table:
@@ -211,6 +215,7 @@ async def test_a_lag_delays_one_direction_of_one_table(autojump_clock):
         assert (await table.shown())["links"][0]["last_latency_ms"] >= 2000
 
 
+@pytest.mark.slow
 @fact("regions.16")
 async def test_a_region_with_an_outage_answers_nothing_and_catches_up_afterwards(autojump_clock):
     async with global_table(EU, AP) as table:

@@ -133,6 +133,7 @@ async def test_an_update_with_an_invalid_part_changes_nothing(table, autojump_cl
     assert await maximums(table, "Write") == [9, 9]
 
 
+@pytest.mark.slow
 @fact("scaling.22", "scaling.25")
 @pytest.mark.parametrize("shared", [False, True])
 async def test_only_provisioned_global_tables_scale(shared, autojump_clock):
@@ -148,6 +149,7 @@ async def test_only_provisioned_global_tables_scale(shared, autojump_clock):
         assert await settings_of(table, "Write") == [DISABLED, DISABLED]
 
 
+@pytest.mark.slow
 @fact("scaling.37")
 async def test_only_the_service_linked_role_can_be_passed(table, autojump_clock):
     role = "arn:aws:iam::000000000000:role/scaler"

@@ -148,6 +148,7 @@ async def test_fault_makes_a_write_conflict(autojump_clock):
         assert await table.get(A, "a") is None
 
 
+@pytest.mark.slow
 @fact("strong.9")
 async def test_write_is_paid_once_in_each_region_and_uses_its_capacity(autojump_clock):
     limit = {"OnDemandThroughput": {"MaxWriteRequestUnits": 1}}
@@ -182,6 +183,7 @@ async def test_journal_is_split_and_keeps_its_items(autojump_clock):
         assert await table.scan(A) == {}
 
 
+@pytest.mark.slow
 @fact("strong.5")
 @pytest.mark.parametrize("shared", [False, True])
 async def test_transactions_are_refused(shared, autojump_clock):
@@ -233,6 +235,7 @@ async def test_region_that_is_cut_off_only_reads_what_it_had(alone, autojump_clo
         assert await table.scan(alone) == {"a": "2", "b": "2"}
 
 
+@pytest.mark.slow
 @fact("strong.11")
 async def test_replica_and_witness_go_on_but_a_replica_alone_does_not(autojump_clock):
     async with strong_table(witness=True) as table:
@@ -273,6 +276,7 @@ async def test_streams_are_each_regions_own_and_have_the_same_records(autojump_c
         assert (await table.describe(B))["StreamSpecification"]["StreamEnabled"]
 
 
+@pytest.mark.slow
 async def test_control_api_shows_the_witness_the_lag_and_who_has_written(autojump_clock):
     async with strong_table(witness=True) as table:
         await table.put(A, "a", "1")
@@ -471,6 +475,7 @@ async def test_members_cannot_be_changed(shared, autojump_clock):
         assert text.endswith("Please retry the request without these witnesses: [eu-west-1].")
 
 
+@pytest.mark.slow
 @fact("strong.21")
 async def test_local_settings_are_each_regions_own_and_indexes_are_everywhere(autojump_clock):
     async with strong_table() as table:

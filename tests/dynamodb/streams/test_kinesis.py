@@ -126,6 +126,7 @@ def test_each_change_has_both_images(db: Any, orders: str, kinesis: Kinesis) -> 
     assert (removed["eventName"], "NewImage" in removed["dynamodb"]) == ("REMOVE", False)
 
 
+@pytest.mark.slow
 @fact("kinesis.6")
 def test_records_of_an_item_have_one_partition_key(db: Any, orders: str, kinesis: Kinesis) -> None:
     enable(db, orders)
@@ -148,6 +149,7 @@ def test_timestamps_are_in_microseconds_if_configured(db: Any, orders: str, kine
     assert record["dynamodb"]["ApproximateCreationDateTimePrecision"] == "MICROSECOND"
 
 
+@pytest.mark.slow
 @fact("kinesis.8", "kinesis.9")
 def test_the_precision_is_updated(db: Any, orders: str, kinesis: Kinesis) -> None:
     enable(db, orders)
@@ -172,6 +174,7 @@ def test_the_precision_is_updated(db: Any, orders: str, kinesis: Kinesis) -> Non
     assert text.startswith("Precision is already set to the desired value of MICROSECOND")
 
 
+@pytest.mark.slow
 @fact("kinesis.10", "kinesis.11")
 def test_a_disabled_destination_receives_no_more_records(db: Any, orders: str, kinesis: Kinesis) -> None:
     enable(db, orders)
@@ -209,6 +212,7 @@ def test_changes_in_other_states_are_refused(db: Any, orders: str) -> None:
     )
 
 
+@pytest.mark.slow
 @fact("kinesis.15")
 def test_a_table_has_two_destinations_at_most(db: Any, orders: str) -> None:
     enable(db, orders)
@@ -224,6 +228,7 @@ def test_a_table_has_two_destinations_at_most(db: Any, orders: str) -> None:
     assert shown == {ORDERS: "ACTIVE", AUDIT: "DISABLED", THIRD: "ACTIVE"}
 
 
+@pytest.mark.slow
 @fact("kinesis.16")
 @pytest.mark.parametrize("operation", ["Enable", "Disable", "Update", "Describe"])
 def test_a_missing_table_is_named(db: Any, operation: str) -> None:
@@ -233,6 +238,7 @@ def test_a_missing_table_is_named(db: Any, operation: str) -> None:
     assert text == "Requested resource not found: Table: missing not found"
 
 
+@pytest.mark.slow
 @fact("kinesis.17")
 def test_a_missing_stream_makes_enabling_fail(db: Any, orders: str) -> None:
     enable(db, orders, ARN + "nobody-made-it")
@@ -272,6 +278,7 @@ def test_invalid_arns_are_refused(db: Any, orders: str) -> None:
     assert destinations(db, orders) == []
 
 
+@pytest.mark.slow
 @fact("kinesis.19")
 def test_a_destination_does_not_depend_on_the_stream_of_the_table(
     db: Any, orders: str, kinesis: Kinesis
@@ -306,6 +313,7 @@ def test_deletes_by_time_to_live_name_the_service(
     assert removed["userIdentity"] == {"principalId": "dynamodb.amazonaws.com", "type": "Service"}
 
 
+@pytest.mark.slow
 def test_requests_are_signed_for_kinesis(db: Any, orders: str, kinesis: Kinesis) -> None:
     enable(db, orders)
     headers = kinesis.headers[-1]

@@ -135,6 +135,7 @@ def test_every_kind_of_write_creates_records(client: Any, name: str, stream: Str
     assert found[3:] == [("MODIFY", "1"), ("INSERT", "9"), ("REMOVE", "2"), ("REMOVE", "0")]
 
 
+@pytest.mark.slow
 @fact("streams.24")
 def test_the_backfill_of_an_index_creates_no_records(client: Any, name: str, stream: StreamReader) -> None:
     client.put_item(TableName=name, Item=item(1))
@@ -177,6 +178,7 @@ def test_a_stream_is_described(client: Any, name: str, stream: StreamReader) -> 
     }
 
 
+@pytest.mark.slow
 @fact("streams.2", "streams.5")
 def test_a_stream_is_enabled_disabled_and_enabled_again(client: Any, streams: Any, table: str) -> None:
     client.put_item(TableName=table, Item=item(0))
@@ -199,6 +201,7 @@ def test_a_stream_is_enabled_disabled_and_enabled_again(client: Any, streams: An
     assert [each["StreamArn"] for each in listed] == [reader.arn for reader, _ in seen]
 
 
+@pytest.mark.slow
 @fact("streams.6", "streams.7")
 def test_the_stream_of_a_deleted_table_can_be_read(client: Any, streams: Any, name: str) -> None:
     with streamed(client, streams, name) as reader:

@@ -80,6 +80,7 @@ def test_an_open_shard_has_no_end(stream: StreamReader) -> None:
 # --- iterators
 
 
+@pytest.mark.slow
 @fact("streams.60", "streams.61", "streams.62", "streams.69", "streams.76")
 def test_iterators_start_at_the_requested_position(stream: StreamReader) -> None:
     shard = stream.last_shard
@@ -98,6 +99,7 @@ def test_iterators_start_at_the_requested_position(stream: StreamReader) -> None
         assert stream.read(stream.iterator(shard, kind, SequenceNumber=start_of_shard)) == records
 
 
+@pytest.mark.slow
 @fact("streams.61", "streams.72")
 def test_a_latest_iterator_returns_new_records(client: Any, streams: Any, name: str) -> None:
     with streamed(client, streams, name) as reader:
@@ -167,6 +169,7 @@ def test_pages_hold_a_thousand_records_or_a_megabyte(client: Any, streams: Any, 
 # --- errors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "request_", "code", "text"),
     [
@@ -303,6 +306,7 @@ def test_another_type_of_iterator_is_refused(streams: Any, stream: StreamReader)
     assert code_and_text(refusal(streams, "GetShardIterator", request)) == (VE, text)
 
 
+@pytest.mark.slow
 @fact("streams.64", "streams.65")
 @pytest.mark.parametrize(
     ("more", "text"),

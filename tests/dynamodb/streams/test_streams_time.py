@@ -112,6 +112,7 @@ def test_records_and_shards_are_kept_for_a_day(settled: Server, db: Any, reading
     assert first not in [each["ShardId"] for each in reader.shards()]
 
 
+@pytest.mark.slow
 @fact("streams.75")
 def test_an_iterator_of_deleted_records_is_refused(settled: Server, db: Any, reading: Any) -> None:
     reader = created(db, reading, TABLE)
@@ -124,6 +125,7 @@ def test_an_iterator_of_deleted_records_is_refused(settled: Server, db: Any, rea
     assert reported(refusal(reading, "GetRecords", {"ShardIterator": iterator}))[0] == TRIMMED
 
 
+@pytest.mark.slow
 @fact("streams.73")
 def test_iterators_are_valid_for_fifteen_minutes(settled: Server, db: Any, reading: Any) -> None:
     reader = created(db, reading, TABLE)

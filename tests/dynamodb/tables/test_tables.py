@@ -188,6 +188,7 @@ def test_the_label_of_a_stream_is_its_creation_time(client: Any, name: str) -> N
     )
 
 
+@pytest.mark.slow
 @fact("tables.11", "tables.22")
 def test_a_local_index_is_described(client: Any, name: str) -> None:
     projection = {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["a", "b"]}
@@ -203,6 +204,7 @@ def test_a_local_index_is_described(client: Any, name: str) -> None:
     ]
 
 
+@pytest.mark.slow
 @fact("tables.86")
 def test_a_table_of_the_same_name_starts_empty(client: Any, name: str) -> None:
     first = create_table(client, name, sort_type="N")["TableDescription"]
@@ -261,6 +263,7 @@ def test_tables_are_listed_in_order_and_in_pages(client: Any, name: str) -> None
         client.delete_table(TableName=each)
 
 
+@pytest.mark.slow
 def test_tables_belong_to_one_region_and_account(url: str, client: Any, table: str) -> None:
     for region, key in (("eu-west-1", "test"), ("us-east-1", "123456789012")):
         other = boto3.client(
@@ -274,6 +277,7 @@ def test_tables_belong_to_one_region_and_account(url: str, client: Any, table: s
     assert table in client.list_tables()["TableNames"]
 
 
+@pytest.mark.slow
 def test_the_error_for_a_missing_table_prefers_the_callers_own_table(url):
     def client_of(account, region):
         credentials = {"aws_access_key_id": account, "aws_secret_access_key": "x"}
@@ -285,6 +289,7 @@ def test_the_error_for_a_missing_table_prefers_the_callers_own_table(url):
     assert "(there is one in eu-west-1, and" in error.response["Error"]["Message"]
 
 
+@pytest.mark.slow
 def test_the_error_for_a_missing_table_says_where_there_is_one(url: str, client: Any, table: str) -> None:
     def text(region: str, key: str, operation: str) -> str:
         credentials = {"aws_access_key_id": key, "aws_secret_access_key": "x"}

@@ -198,6 +198,7 @@ TWO = {"KeySchema": keys("pk", "sk"), "AttributeDefinitions": definitions("pk", 
 WARM = f"{P}Requested {{}} for WarmThroughput for {{}} is lower than {INITIAL}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "text"),
     [
@@ -296,6 +297,7 @@ def test_contradictory_settings_are_refused(client: Any, changes: dict[str, Any]
     assert code_and_text(refusal(client, "CreateTable", request(**changes))) == (VE, text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "changes",
     [
@@ -383,6 +385,7 @@ def searched(*elements: tuple[str, str]) -> dict[str, Any]:
 CONFLICT = f"{P}Conflicting attribute definition for"
 
 
+@pytest.mark.slow
 @fact("tables.165")
 @pytest.mark.parametrize(
     ("changes", "text"),
@@ -480,6 +483,7 @@ def test_a_name_that_is_given_twice_is_in_the_error(client: Any, changes: dict[s
     assert (code, "uplicate" in text, text.endswith(": pk")) == (VE, True, True)
 
 
+@pytest.mark.slow
 @fact("tables.59")
 def test_a_local_index_with_the_key_of_the_table_has_its_items(client: Any, name: str) -> None:
     declared = {**TWO, "AttributeDefinitions": definitions("pk", "sk"), LSIS: [index("idx", "pk", "sk")]}
@@ -496,6 +500,7 @@ def test_a_local_index_with_the_key_of_the_table_has_its_items(client: Any, name
     client.delete_table(TableName=name)
 
 
+@pytest.mark.slow
 @fact("tables.44", "tables.82", "tables.147")
 def test_a_table_at_the_limits_is_created(client: Any, name: str) -> None:
     key = "k" * 255

@@ -278,6 +278,7 @@ async def test_changes_that_overlap_have_the_result_of_one_after_the_other(autoj
     assert results[0] == results[1]
 
 
+@pytest.mark.slow
 @fact("tables.241", "tables.243")
 async def test_a_request_is_compared_with_the_settings_in_force(autojump_clock):
     async with realistic() as db:
@@ -290,6 +291,7 @@ async def test_a_request_is_compared_with_the_settings_in_force(autojump_clock):
         assert (await completed(db))["BillingModeSummary"]["BillingMode"] == "PROVISIONED"
 
 
+@pytest.mark.slow
 @fact("tables.242", "ttl.28")
 async def test_throughput_and_time_to_live_change_during_a_backfill_which_loses_nothing(autojump_clock):
     async with realistic() as db:
@@ -477,6 +479,7 @@ async def test_each_index_has_its_own_decreases(autojump_clock, config):
         assert counts == [1, 5, 1]
 
 
+@pytest.mark.slow
 @fact("tables.265")
 async def test_with_throttling_capacity_has_quotas(autojump_clock):
     guide = (

@@ -198,6 +198,7 @@ async def test_changes_that_do_not_go_together_are_refused_and_have_no_effect(au
         assert (await db.table("tab"), (await db.ListTables())["TableNames"]) == (before, ["tab"])
 
 
+@pytest.mark.slow
 @fact("tables.119", "tables.252", "tables.253")
 async def test_changes_that_go_together_are_all_made(autojump_clock):
     async with database() as db:
@@ -376,6 +377,7 @@ async def test_an_index_counts_its_decreases_and_keeps_its_warm_throughput(autoj
 # --- encryption
 
 
+@pytest.mark.slow
 @fact("tables.270", "tables.271", "tables.272", "tables.273")
 async def test_every_spelling_of_a_key_is_described_by_its_arn(autojump_clock):
     async with database() as db:
@@ -412,6 +414,7 @@ async def test_every_spelling_of_a_key_is_described_by_its_arn(autojump_clock):
             assert await refused(described(**given)) == (VE, P + text)
 
 
+@pytest.mark.slow
 @fact("tables.274", "tables.275")
 async def test_the_present_key_is_refused_only_by_its_arn(autojump_clock):
     async with database() as db:
@@ -437,6 +440,7 @@ async def test_the_present_key_is_refused_only_by_its_arn(autojump_clock):
 # --- streams and time to live
 
 
+@pytest.mark.slow
 @fact("streams.81")
 async def test_old_streams_are_listed_and_described(autojump_clock):
     async with database(mode="realistic") as db:

@@ -10,6 +10,8 @@ from dynamodb.support import clients
 from dynamodb.support.calls import code_and_text, refusal
 from dynamodb.support.server import Server, serving
 
+pytestmark = pytest.mark.slow
+
 LIMIT = "LimitExceededException"
 HOUR_S, DAY_S = 3600, 86_400
 ON_DEMAND, PROVISIONED = "PAY_PER_REQUEST", "PROVISIONED"
@@ -54,7 +56,6 @@ def midnight(server: Server, db: Any) -> None:
     server.change("clock", advance=f"{DAY_S - int(now) % DAY_S + 1}s")
 
 
-@pytest.mark.slow
 @fact("tables.116", "tables.117")
 def test_throughput_can_be_decreased_four_times_a_day_and_then_once_an_hour(server: Server, db: Any) -> None:
     table, left = provisioned(db, 100), iter(range(99, 0, -1))
@@ -98,7 +99,6 @@ def test_a_table_becomes_on_demand_four_times_a_day_and_provisioned_any_time(ser
     db.update_table(TableName=table, BillingMode=ON_DEMAND)
 
 
-@pytest.mark.slow
 @fact("tables.16", "tables.127")
 def test_the_table_class_changes_twice_in_thirty_days(server: Server, db: Any) -> None:
     table = provisioned(db, 5)
@@ -116,7 +116,6 @@ def test_the_table_class_changes_twice_in_thirty_days(server: Server, db: Any) -
     assert (after["LastUpdateDateTime"] - before["LastUpdateDateTime"]).days >= 29
 
 
-@pytest.mark.slow
 def test_in_settled_mode_time_to_live_can_change_at_any_time(db: Any) -> None:
     table = provisioned(db, 5)
     for enabled in (True, False, True):

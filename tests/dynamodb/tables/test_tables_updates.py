@@ -159,6 +159,7 @@ def test_warm_throughput_cannot_be_decreased(client: Any, provisioned: str, upda
     assert (warm["ReadUnitsPerSecond"], warm["WriteUnitsPerSecond"]) == (50, 60)
 
 
+@pytest.mark.slow
 @fact("tables.7", "tables.8", "tables.9", "tables.206")
 def test_a_table_becomes_on_demand_and_provisioned_again(
     client: Any, provisioned: str, update: Update
@@ -216,6 +217,7 @@ def test_on_demand_limits_are_merged_and_removed(client: Any, table: str, update
         assert after.get("OnDemandThroughput") == left
 
 
+@pytest.mark.slow
 @fact("tables.119")
 def test_a_switch_clears_on_demand_limits(table: str, update: Update) -> None:
     limits = {"MaxReadRequestUnits": 5}
@@ -229,6 +231,7 @@ def test_a_switch_clears_on_demand_limits(table: str, update: Update) -> None:
     assert after["OnDemandThroughput"] == limits
 
 
+@pytest.mark.slow
 @fact("tables.13", "tables.14", "tables.124", "tables.125", "tables.126", "tables.154")
 def test_a_stream_is_enabled_disabled_and_another_one_enabled(
     client: Any, table: str, update: Update

@@ -128,6 +128,7 @@ def test_items_from_before_the_setting_are_deleted_too(db: Any) -> None:
     eventually(db, {f"a{now + DAY_S}", "a1"})
 
 
+@pytest.mark.slow
 @fact("ttl.21")
 def test_nothing_is_deleted_while_time_to_live_is_disabled(settled: Server, db: Any) -> None:
     change(db, True)

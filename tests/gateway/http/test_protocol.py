@@ -206,6 +206,7 @@ async def test_a_body_in_gzip_is_decompressed(coding: str) -> None:
     assert response.json["parameters"] == {"a": "b"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "coding"),
     [

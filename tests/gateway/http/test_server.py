@@ -155,6 +155,7 @@ async def test_requests_before_malformed_http_are_answered_then_400_closes() -> 
     assert site.server.statistics().refusals == 1
 
 
+@pytest.mark.slow
 async def test_an_oversized_body_is_refused_with_413_while_the_client_still_sends() -> None:
     async with running(say) as site:
         client = site.connect()

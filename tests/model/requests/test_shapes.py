@@ -61,6 +61,7 @@ def test_a_request_must_be_an_object(raw: Any) -> None:
     assert _message(raw) == ("SerializationException", None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("member", "value", "text"),
     [
@@ -227,6 +228,7 @@ _json = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.dictionaries(st.sampled_from([member.name for member in SHAPE.members]), _json, max_size=4))
 def test_the_fast_path_accepts_exactly_what_the_slow_path_accepts(members: dict[str, Any]) -> None:
     raw = {**GOOD, "Item": {"a": {"S": "x"}}, **members}

@@ -94,6 +94,7 @@ def _meets(sk: AttributeValue, operator: str, low: AttributeValue, high: Attribu
     return checks.get(operator, below >= 0 >= above)
 
 
+@pytest.mark.slow
 @given(_rows(), st.data())
 def test_ranges_contain_exactly_the_keys_that_meet_the_condition(
     rows: tuple[KeySchema, list[Item]], data: st.DataObject

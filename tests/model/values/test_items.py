@@ -53,6 +53,7 @@ def test_only_strings_numbers_and_binaries_have_an_order(left: AttributeValue, r
     assert (order(left, right) is not None) == ordered
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("other", [{"S": "a"}, {"N": "1"}, {"NULL": True}, {"B": "e30="}])
 def test_an_item_with_many_empty_values_is_the_same_after_decoding(other: AttributeValue) -> None:
     """Empty strings and binaries are decoded together. Strings that contain the same characters are not confused with them."""

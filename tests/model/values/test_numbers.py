@@ -62,6 +62,7 @@ def test_canonical_text_is_plain_decimal(text: str, expected: str) -> None:
     assert canonical(text) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "error"),
     [

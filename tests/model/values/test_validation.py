@@ -53,6 +53,7 @@ def test_items_in_json_are_accepted_with_their_size(item: Item) -> None:
     assert read.size == sum(len(name.encode()) + _size(value) for name, value in item.items())
 
 
+@pytest.mark.slow
 @given(items)
 def test_decoded_items_have_the_same_size(item: Item) -> None:
     stored = decode_item(encode_item(item))
@@ -90,6 +91,7 @@ def test_nulls_and_unknown_members_count_as_absent() -> None:
     assert (read.size, read.error) == (2, None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "text"),
     [
@@ -164,6 +166,7 @@ ERRORS: list[tuple[Any, str]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "text"), ERRORS)
 @pytest.mark.parametrize("depth", [0, 1, 5])
 def test_invalid_values_have_the_service_text_at_any_depth(value: Any, text: str, depth: int) -> None:

@@ -8,6 +8,8 @@ import pytest
 
 from trinamo.testing.callers.wrappers import forwards
 
+pytestmark = pytest.mark.slow
+
 READS = [
     "return real(**request)",
     "real(**request)",

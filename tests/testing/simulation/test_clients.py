@@ -18,6 +18,8 @@ from testing.simulation.support import NOWHERE, Runner, add, fails, passes, plan
 from trinamo.client import Add, OutcomeUnknown, connect
 from trinamo.testing import SimulationStopped, cluster_in_thread
 
+pytestmark = pytest.mark.slow
+
 
 class Counter(Model):
     class Meta:
@@ -46,7 +48,6 @@ async def with_aiobotocore(**config):
         )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("work", [with_pynamodb, with_aiobotocore])
 def test_an_sdk_retries_as_it_does_on_aws(work):
     def test(sim):
@@ -58,14 +59,12 @@ def test_an_sdk_retries_as_it_does_on_aws(work):
     assert "test_clients.py:" in report
 
 
-@pytest.mark.slow
 def test_an_old_aiobotocore_stops_the_run(monkeypatch):
     monkeypatch.setattr("aiobotocore.__version__", "1.3.0")
     report = fails(lambda sim: sim.together(with_aiobotocore), SimulationStopped)
     assert "does not support aiobotocore 1.3.0: install aiobotocore 2.6 or later" in report
 
 
-@pytest.mark.slow
 def test_aiobotocore_retries_after_its_read_timeout():
     def test(sim):
         sim.together(lambda: with_aiobotocore(read_timeout=1))
@@ -74,7 +73,6 @@ def test_aiobotocore_retries_after_its_read_timeout():
     passes(test, Runner("A1:hold"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("target", ["http://127.0.0.1:0", "tcp://127.0.0.1:0", "aws://xx-nowhere-1", None])
 @pytest.mark.parametrize("token", ["A1:lost_answer", "A1:hold"])
 def test_our_client_reaches_the_simulation_with_any_target(target, token):
@@ -90,7 +88,6 @@ def test_our_client_reaches_the_simulation_with_any_target(target, token):
     passes(test, Runner(token))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("library", [trio, anyio])
 def test_a_request_outlives_its_canceled_task(library):
     def test(sim):
@@ -106,7 +103,6 @@ def test_a_request_outlives_its_canceled_task(library):
     passes(test, Runner("A1:hold"))
 
 
-@pytest.mark.slow
 def test_no_request_reaches_the_endpoint_of_its_client():
     with cluster_in_thread() as real, ThreadPoolExecutor(1) as pool:
         client = boto3.Session().client("dynamodb", **NOWHERE | {"endpoint_url": real.url})
@@ -132,13 +128,11 @@ def test_no_request_reaches_the_endpoint_of_its_client():
         assert client.list_tables()["TableNames"] == []
 
 
-@pytest.mark.slow
 def test_another_service_stops_the_run():
     s3 = boto3.Session().client("s3", **NOWHERE)
     assert "A connects to 127.0.0.1" in fails(lambda sim: sim.together(s3.list_buckets), SimulationStopped)
 
 
-@pytest.mark.slow
 def test_no_thread_and_no_virtual_time_outlives_a_test():
     def test(sim):
         sim.together(lambda: threading.Thread(target=time.sleep, args=[1e6]).start(), add)
@@ -150,7 +144,6 @@ def test_no_thread_and_no_virtual_time_outlives_a_test():
     assert time.time() >= before
 
 
-@pytest.mark.slow
 def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
     for name in [each for each in os.environ if each.startswith("AWS_")]:
         monkeypatch.delenv(name)
@@ -164,7 +157,6 @@ def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
     assert os.environ == before
 
 
-@pytest.mark.slow
 def test_ctrl_c_during_the_end_of_a_run_leaves_no_thread():
     def interrupt_at_the_end():
         try:

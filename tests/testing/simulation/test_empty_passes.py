@@ -140,6 +140,7 @@ def has_a_valid_request(sim):
     sim.together(partial(status_of, partial(read, "")), partial(read, "a"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("test", [reads_the_error, checks_the_code, expects_an_error, has_a_valid_request])
 def test_a_test_may_be_about_rejected_requests(test):
     assert "; 0 successful writes" in passes(test, runs=1)
@@ -204,6 +205,7 @@ def test_a_raise_of_the_project_is_no_programming_error():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("use", [raises_again, lambda item: item or os.environ["NO SUCH VARIABLE"]])
 def test_a_mistake_that_is_raised_again_or_by_python_stays_one(use):
     fails(after_a_stale_read(use), (TypeError, KeyError), runner=Runner("A2:stale_reads1"))
@@ -224,6 +226,7 @@ def test_the_code_under_test_may_handle_a_missing_table(tmp_path):
     passes(lambda sim: sim.together(partial(settings, client)), runs=1)
 
 
+@pytest.mark.slow
 def test_a_handler_of_any_error_does_not_expect_a_missing_table():
     def test(sim):
         status_of(partial(client.delete_table, TableName="other"))

@@ -70,6 +70,7 @@ def test_a_request_arrives_after_its_sender_has_timed_out():
     passes(test, Runner("A1:hold"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "seconds"), [({}, 40), ({"hold_s": 55}, 55)])
 def test_a_request_is_held_no_longer_than_hold_s(options, seconds):
     def test(sim):
@@ -164,6 +165,7 @@ def test_an_eventually_consistent_read_misses_a_recent_write(finds, pause_s, nod
     assert "STALE: misses 1 write" in report
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("finds", "pause_s"), [(partial(by_key, ConsistentRead=True), 0), (by_key, 1)])
 def test_a_consistent_read_and_a_read_after_a_second_are_never_stale(finds, pause_s):
     summary = passes(reads_its_write(finds, pause_s), Runner("A2:stale_reads"))
@@ -272,6 +274,7 @@ def test_ttl_and_streams_follow_the_virtual_clock():
     assert passes(test, tables=[streamed]).endswith("the test does not call sim.together")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("token", ["A1:lost_answer,A2:throttle1", "A1:throttle1"])
 def test_a_throttle_keeps_the_promise_of_a_transaction_token(token):
     update = {"TableName": "items", "Key": {"id": "counter"}, "UpdateExpression": "ADD n :one"}

@@ -8,8 +8,9 @@ from botocore.exceptions import ClientError
 from testing.simulation.retries import table_with_retries
 from testing.simulation.support import fails, plan_in, read
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
+
 @pytest.mark.parametrize(("fault", "attempts"), [("throttle", 4), ("fail_before", 3), ("throttle", 10)])
 def test_a_swallowed_error_is_found_before_another_write(fault, attempts):
     table = table_with_retries(mode="standard", total_max_attempts=attempts)

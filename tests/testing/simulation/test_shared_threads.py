@@ -146,6 +146,7 @@ def test_the_requests_of_the_test_itself_need_no_caller():
     assert "belongs to no caller" not in passes(lambda sim: (add(), sim.together(int), add()), runs=1)
 
 
+@pytest.mark.slow
 def test_a_test_fails_if_no_request_has_a_caller():
     def test(sim):
         with queue_worker() as call:

@@ -161,6 +161,7 @@ def test_a_programming_error_of_a_handler_fails_unless_the_test_reads_it():
     passes(lambda sim: test(sim).errors, runs=1)
 
 
+@pytest.mark.slow
 def test_an_assertion_in_a_handler_is_not_retried():
     assert "AGAIN" not in fails(election(lambda event: pytest.fail("no")), pytest.fail.Exception)
 

@@ -51,6 +51,7 @@ def test_the_key_and_the_changed_attributes_come_first():
     assert "PutItem puts {'id': 'lamp', 'stock': 4, 'note': 'yyy" in report
 
 
+@pytest.mark.slow
 def test_a_change_shows_in_an_update_in_a_map_and_in_each_part_of_a_transaction():
     def sell():
         values = {f":{name}": value for name, value in PADDING.items()}
@@ -70,6 +71,7 @@ def test_a_change_shows_in_an_update_in_a_map_and_in_each_part_of_a_transaction(
     assert "...; puts {'id': 'lamp', 'shelf': {'stock': 4, " in report
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("result", "text"),
     [

@@ -82,6 +82,7 @@ async def fail_in_task_group():
         group.create_task(asyncio.to_thread(fail))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [fail, fail_in_thread, fail_in_task_group])
 def test_an_assertion_in_a_caller_fails_even_a_test_that_reads_the_error(work):
     report = fails(lambda sim: [each.error for each in sim.together(add, work)])
@@ -109,6 +110,7 @@ def test_a_missing_table_comes_with_a_hint():
     assert "try fixtures=True" in fails(one_put, ClientError, tables=[])
 
 
+@pytest.mark.slow
 def test_a_deadlock_names_the_waiting_line():
     def wait():
         threading.Event().wait()
@@ -208,6 +210,7 @@ def test_only_a_test_function_can_be_decorated(decorated, message):
         simulate(decorated)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "message"),
     [
@@ -334,6 +337,7 @@ def test_a_pass_names_a_thread_that_has_not_come_to_its_assertions():
     assert summary.endswith(f":{check.__code__.co_firstlineno + 1} sleeps")
 
 
+@pytest.mark.slow
 def test_an_error_in_a_thread_fails_the_undisturbed_run():
     report = fails(lambda sim: sim.together(threading.Thread(target=lambda: 1 / 0).start), ZeroDivisionError)
     assert "This error has ended a thread or task of A." in report

@@ -238,6 +238,7 @@ def listener():
         yield server
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("reach", "text"),
     [

@@ -218,6 +218,7 @@ def test_callers_wait_for_an_import_and_for_a_logger(tmp_path, monkeypatch):
     del sys.modules["slow_module"]
 
 
+@pytest.mark.slow
 def test_errors_that_nobody_receives_are_kept():
     def check():
         raise AssertionError("in a pool")
