@@ -7,7 +7,7 @@ import socket
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
 from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.patches.processes import added_for_subprocesses
@@ -94,3 +94,30 @@ def test_a_pool_can_pickle_the_patched_functions():
     with added_for_subprocesses(lambda *_: {}):
         for function in os.system, multiprocessing.util.spawnv_passfds:
             assert pickle.loads(pickle.dumps(function)) is function
+
+
+UNNAMED_ENCODING = """
+import subprocess, sys, warnings
+from trinamo.testing.patches.processes import added_for_subprocesses
+
+def blamed():
+    command = [sys.executable, "-c", ""]
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        subprocess.run(command, text=True)
+        subprocess.check_output(command, errors="replace")
+        subprocess.run(command, encoding="ascii")
+        subprocess.run(command)
+        with subprocess.Popen(command, universal_newlines=True) as process:
+            pass
+    return process.encoding, [(each.filename, each.lineno, str(each.message)) for each in caught]
+
+plain = blamed()
+with added_for_subprocesses(lambda *_: {}):
+    patched = blamed()
+print(len(plain[1]), "same" if patched == plain else patched)
+"""
+
+
+@pytest.mark.slow
+def test_the_warning_about_a_missing_encoding_names_the_caller_so_that_its_filter_applies(tmp_path):
+    assert python_run(tmp_path, "-X", "warn_default_encoding", "-c", UNNAMED_ENCODING).strip() == "3 same"
