@@ -27,6 +27,9 @@ def no_network(monkeypatch):
 def throw(text):
     raise RuntimeError(text)
 
+def disconnect(text):
+    raise OSError(text)
+
 def test_a_script():
     script = "import boto3; boto3.client('dynamodb', 'us-east-1', aws_access_key_id='own', aws_secret_access_key='own').delete_table(TableName='notes')"
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
@@ -38,7 +41,12 @@ COMMAND = "import subprocess, sys\ndef test_a(dynamodb_url): subprocess.run([sys
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("flag", "failure", "shell"),
-    [(ACCOUNT, "pytest.fail", SHELL), (ACCOUNT, "throw", {}), ("-n2", "pytest.fail", SHELL)],
+    [
+        (ACCOUNT, "pytest.fail", SHELL),
+        (ACCOUNT, "throw", {}),
+        ("-n2", "pytest.fail", SHELL),
+        ("-n2", "disconnect", SHELL),  # this looks like a server that is down
+    ],
 )
 def test_with_blocked_sockets_a_subprocess_starts_and_keeps_off_the_developers_tables(
     tmp_path, flag, failure, shell
@@ -66,6 +74,16 @@ def test_with_blocked_sockets_a_server_with_auth_gets_no_path(tmp_path):
     )
     with serving("--nodes", "1", "--auth", str(keys)) as server:
         printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", ACCOUNT, DB=server.url)
+    assert "1 passed in" in printed, printed
+
+
+@pytest.mark.slow
+def test_a_unit_test_does_not_wait_for_a_server_that_never_responds(tmp_path):
+    endless = "from trinamo.testing.clusters import running\nrunning.SECONDS_MAX = 86_400"
+    write(tmp_path, {"conftest.py": endless, "test_a.py": "def test_a(): assert 1 + 1 == 2"})
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        endpoint = f"-odynamodb_endpoint=http://127.0.0.1:{silent.getsockname()[1]}"
+        printed = pytest_run(tmp_path, endpoint, ACCOUNT)
     assert "1 passed in" in printed, printed
 
 

@@ -25,11 +25,11 @@ from trinamo.testing.routing.destinations import Aim
 from trinamo.testing.routing.ports import accepts_connections, is_this_machine
 from trinamo.testing.routing.router import is_same_server
 from trinamo.testing.shared.cluster import SharedCluster
-from trinamo.testing.shared.options import WrongOptions
 
 # A URL without a path. Its groups are the URL without a final slash, and the port.
 _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
 _PORT_MAX: Final = 65_535
+_EARLY_SECONDS_MAX: Final = 2.0  # every run waits for this, even if none of its tests uses the server
 _SPARE_ACCOUNT: Final = "404404404404"
 """Stands in for a sandbox that cannot be created. A subprocess finds no tables there, and so harms none."""
 _IN_COMMAND: Final = (
@@ -64,7 +64,7 @@ class Subprocesses:
             return
         from trinamo.model.requests import account_paths
 
-        answer = _accepts_path(server + account_paths.PREFIX + _SPARE_ACCOUNT)
+        answer = _accepts_path(server + account_paths.PREFIX + _SPARE_ACCOUNT, _EARLY_SECONDS_MAX)
         self._has_paths, self._has_refused_early = answer or None, answer is False
 
     def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
@@ -131,15 +131,15 @@ class Subprocesses:
         shared = self._shared
         if not shared.extensions.uses_sandbox:
             return self._router.account
+        # At a closed port, the subprocess may be the server itself.
         if shared.cluster is None and not self._try_to_settle() and _may_be_open(server):
             return _SPARE_ACCOUNT
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
     def _try_to_settle(self) -> bool:
-        """Try to create the tests' sandbox. Return False if a test's fixture has prevented that by blocking sockets."""
+        """Try to create the tests' sandbox. Return False if that failed, as it does when the test blocks its sockets."""
         with _despite_blocked_sockets():
-            with suppress(WrongOptions):  # the subprocess may be the server itself
-                self._shared.settle()
+            self._shared.settle()
             return True
         return self._shared.cluster is not None
 
@@ -151,14 +151,14 @@ class Subprocesses:
         return not self._has_refused_early if self._has_paths is None else self._has_paths
 
 
-def _accepts_path(url: str) -> bool | None:
+def _accepts_path(url: str, seconds_max: float | None = None) -> bool | None:
     """Ask a server whether it accepts a URL with an account's path. None means that it could not be asked."""
     from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 
     with _despite_blocked_sockets(), suppress(ConnectionError):
         try:
             # Any control request will do. A server without such paths refuses it.
-            RunningCluster(url, None, environment.REGION).control("GET", "regions")
+            RunningCluster(url, None, environment.REGION, seconds_max).control("GET", "regions")
         except ControlRefused:
             return False
         return True
