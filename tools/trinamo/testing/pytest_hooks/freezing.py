@@ -12,6 +12,7 @@ import io
 import sys
 from collections.abc import Generator
 from contextlib import ExitStack, suppress
+from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Final
 
 import pytest
@@ -21,6 +22,11 @@ from trinamo.testing.shared.cluster import SharedCluster
 
 _SILENT_PACKAGES: Final = (sys.stdlib_module_names - {"dbm", "shelve"}) | {"trinamo", "trio"}
 """The `__del__` methods of these packages write only to files that are open, and those are checked separately."""
+_FRAME_NAMES: Final = {
+    id(GeneratorType): "gi_frame",
+    id(CoroutineType): "cr_frame",
+    id(AsyncGeneratorType): "ag_frame",
+}
 
 
 class Freezing:
@@ -64,7 +70,7 @@ def _unfreeze() -> None:
 
 
 def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
-    """Freeze again to skip the slow collections after the last exit handler, unless an open file or a `__del__` could still write.
+    """Freeze again to skip the slow collections after the last exit handler, unless an open file, a `__del__` or a generator could still write.
 
     It is a callback of the garbage collector, and acts at the first collection of Python's shutdown.
     """
@@ -74,7 +80,11 @@ def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
     objects = gc.get_objects()
     kinds = {id(kind): kind for kind in map(type, objects)}  # a metaclass may forbid hashing
     with_finalizer = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
-    if any(str(kind.__module__).partition(".")[0] not in _SILENT_PACKAGES for kind in with_finalizer):
+    # An unfinished generator or coroutine runs its `finally` blocks when it is freed.
+    frames = (getattr(each, name) for each in objects if (name := _FRAME_NAMES.get(id(type(each)))))
+    modules = [kind.__module__ for kind in with_finalizer]
+    modules += [frame.f_globals.get("__name__", "") for frame in frames if frame is not None]
+    if any(str(module).partition(".")[0] not in _SILENT_PACKAGES for module in modules):
         return
     # stdout and stderr do not count as open files. Each has three layers: the text wrapper, its `buffer`, and that one's
     # `raw`.
@@ -84,7 +94,22 @@ def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
     files = (each for each in objects if type(each) is io.FileIO or type(each) is io.TextIOWrapper)
     with suppress(ValueError):  # a wrapper is detached
         if not any(file not in standard_streams and not file.closed and file.writable() for file in files):
+            vars(sys)["_trinamo_last_flush"] = _LastFlush()  # Python clears `sys` after all other modules
             gc.freeze()
+
+
+class _LastFlush:
+    """Flushes stdout and stderr when it is freed. Python would do that by finalizing them, which frozen objects prevent."""
+
+    def __init__(self) -> None:
+        self._streams = [each for each in (sys.__stdout__, sys.__stderr__) if each is not None]
+
+    def __del__(self, errors: tuple[type[Exception], ...] = (OSError, ValueError)) -> None:
+        for stream in self._streams:
+            try:  # noqa: SIM105  # the names of this module are gone by now
+                stream.flush()
+            except errors:  # it is closed, or its reader has left
+                pass
 
 
 def _let_hypothesis_register() -> None:
