@@ -21,12 +21,13 @@ from trinamo.base.collector import importing
 from trinamo.testing.shared.cluster import SharedCluster
 
 _SILENT_PACKAGES: Final = (sys.stdlib_module_names - {"dbm", "shelve"}) | {"trinamo", "trio"}
-"""The `__del__` methods of these packages write only to files that are open, and those are checked separately."""
+"""The `__del__` methods and generators of these packages write only to files that are open, and those are checked separately."""
 _FRAME_NAMES: Final = {
     id(GeneratorType): "gi_frame",
     id(CoroutineType): "cr_frame",
     id(AsyncGeneratorType): "ag_frame",
 }
+"""The attribute that holds the frame of a generator or coroutine, by the `id` of its type."""
 
 
 class Freezing:

@@ -29,7 +29,7 @@ from trinamo.testing.shared.cluster import SharedCluster
 # A URL without a path. Its groups are the URL without a final slash, and the port.
 _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
 _PORT_MAX: Final = 65_535
-_EARLY_SECONDS_MAX: Final = 2.0  # every run waits for this, even if none of its tests uses the server
+_EARLY_SECONDS_MAX: Final = 2.0  # short, because the tests of this run may never use the server
 _SPARE_ACCOUNT: Final = "404404404404"
 """Stands in for a sandbox that cannot be created. A subprocess finds no tables there, and so harms none."""
 _IN_COMMAND: Final = (
