@@ -104,6 +104,17 @@ def test_an_item_is_made_and_found_with_the_keyboard_and_the_form_stays(
     assert browser.script("return document.querySelector('.find select').value") == "by-customer"
 
 
+def test_the_key_that_saves_an_item_does_not_open_the_editor_again(browser: Browser, server: Server) -> None:
+    browser.open(server.url)
+    make_table(browser, "saved")
+    browser.open(f"{server.url}/#/tables/saved/items")
+    browser.click("New item")
+    browser.press("Item", "i-1")
+    with browser.pressing_control_enter():
+        browser.wait_until("return document.activeElement.textContent === 'New item'")
+    assert browser.script("return document.querySelectorAll('dialog[open]').length") == 0
+
+
 def test_a_request_can_be_opened_that_failed_before_the_page_requests_was_shown(
     browser: Browser, server: Server
 ) -> None:

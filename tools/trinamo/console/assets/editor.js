@@ -29,7 +29,9 @@ class Editor {
   constructor(table, old, done) {
     Object.assign(this, { table, old, done });
     const onkeydown = (event) => {
-      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.text.form.requestSubmit();
+      if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+      event.preventDefault(); // after a quick save, the key would click the button that gets the focus back
+      this.text.form.requestSubmit();
     };
     this.text = h("textarea.editor", { spellcheck: "false", "aria-label": "Item", autofocus: true, onkeydown });
     this.hint = h("small");
