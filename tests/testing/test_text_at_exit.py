@@ -23,29 +23,21 @@ class Log:
             file.write(b'kept')
 log = Log()
 """,
-    "coroutine": """
-import asyncio
-async def session(open=open):
-    try:
-        await asyncio.sleep(0)
-    finally:
-        with open('log', 'wb') as file:
-            file.write(b'kept')
-(opened := session()).send(None)
-""",
 }
 OBSERVER = """
 import gc, sys
 gc.callbacks.append(lambda phase, _: phase == "stop" and sys.is_finalizing() and print("frozen:", gc.get_freeze_count() > 10_000))
 """
-LAST_WORDS = """
-import sys
-def session(write=sys.__stdout__.write):
-    try:
-        yield
-    finally:
-        write('last words')
-next(opened := session())
+OWNER = """
+class Ids:
+    def __init__(self):
+        self.ids = self.count()
+    def count(self, open=open):
+        try:
+            yield 1
+        finally:
+            open('log', 'wb').close()
+next((owner := Ids()).ids)
 """
 TEST = "import boto3\ndef test_it():\n    boto3.client('dynamodb', 'us-east-1').list_tables()"
 
@@ -67,8 +59,10 @@ def test_a_module_writes_its_text_at_exit(tmp_path, writer):
     assert (tmp_path / "log").read_bytes() == b"kept"
 
 
-def test_text_that_is_printed_at_exit_reaches_a_pipe(tmp_path):
-    assert run(tmp_path, LAST_WORDS).endswith("last words")
+def test_a_generator_in_a_cycle_is_not_resumed_at_exit(tmp_path):
+    """Its cleanup could hang, or send a request that the plugin no longer redirects."""
+    run(tmp_path, OWNER)
+    assert not (tmp_path / "log").exists()
 
 
 def test_objects_stay_frozen_if_none_can_write(tmp_path):

@@ -12,7 +12,6 @@ import io
 import sys
 from collections.abc import Generator
 from contextlib import ExitStack, suppress
-from types import AsyncGeneratorType, CoroutineType, GeneratorType
 from typing import Final
 
 import pytest
@@ -21,13 +20,7 @@ from trinamo.base.collector import importing
 from trinamo.testing.shared.cluster import SharedCluster
 
 _SILENT_PACKAGES: Final = (sys.stdlib_module_names - {"dbm", "shelve"}) | {"trinamo", "trio"}
-"""The `__del__` methods and generators of these packages write only to files that are open, and those are checked separately."""
-_FRAME_NAMES: Final = {
-    id(GeneratorType): "gi_frame",
-    id(CoroutineType): "cr_frame",
-    id(AsyncGeneratorType): "ag_frame",
-}
-"""The attribute that holds the frame of a generator or coroutine, by the `id` of its type."""
+"""The `__del__` methods of these packages write only to files that are open, and those are checked separately."""
 
 
 class Freezing:
@@ -71,9 +64,10 @@ def _unfreeze() -> None:
 
 
 def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
-    """Freeze again to skip the slow collections after the last exit handler, unless an open file, a `__del__` or a generator could still write.
+    """Freeze again to skip the slow collections after the last exit handler, unless an open file or a `__del__` could still write.
 
     It is a callback of the garbage collector, and acts at the first collection of Python's shutdown.
+    Unfinished generators do not count: their cleanup could hang, or send a request that the plugin no longer redirects.
     """
     if phase != "start" or not sys.is_finalizing():
         return
@@ -81,11 +75,7 @@ def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
     objects = gc.get_objects()
     kinds = {id(kind): kind for kind in map(type, objects)}  # a metaclass may forbid hashing
     with_finalizer = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
-    # An unfinished generator or coroutine runs its `finally` blocks when it is freed.
-    frames = (getattr(each, name) for each in objects if (name := _FRAME_NAMES.get(id(type(each)))))
-    modules = [kind.__module__ for kind in with_finalizer]
-    modules += [frame.f_globals.get("__name__", "") for frame in frames if frame is not None]
-    if any(str(module).partition(".")[0] not in _SILENT_PACKAGES for module in modules):
+    if any(str(kind.__module__).partition(".")[0] not in _SILENT_PACKAGES for kind in with_finalizer):
         return
     # stdout and stderr do not count as open files. Each has three layers: the text wrapper, its `buffer`, and that one's
     # `raw`.
