@@ -35,6 +35,7 @@ def test_a_script():
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
     assert "ResourceNotFoundException" in done.stderr
 """
+SAME_URL = "import subprocess\ndef test_a(): assert '_account' not in subprocess.getoutput('echo $DB')"
 COMMAND = "import subprocess, sys\ndef test_a(dynamodb_url): subprocess.run([sys.executable, '-c', ''])"
 
 
@@ -74,6 +75,23 @@ def test_with_blocked_sockets_a_server_with_auth_gets_no_path(tmp_path):
     )
     with serving("--nodes", "1", "--auth", str(keys)) as server:
         printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", ACCOUNT, DB=server.url)
+    assert "1 passed in" in printed, printed
+
+
+@pytest.mark.slow
+def test_a_subprocess_keeps_the_url_of_a_server_that_rejects_the_sandbox(tmp_path):
+    write(tmp_path, {"test_a.py": SAME_URL})
+    with serving("--nodes", "1", "--control-token", "unknown") as server:
+        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-n2", DB=server.url)
+    assert "1 passed in" in printed, printed
+
+
+@pytest.mark.slow
+def test_a_subprocess_keeps_the_url_of_another_host_that_is_not_up_yet(tmp_path):
+    unknown = "import socket\ndef fail(*_, **__): raise socket.gaierror\nsocket.getaddrinfo = fail"
+    write(tmp_path, {"conftest.py": unknown, "test_a.py": SAME_URL})
+    url = "http://db.invalid:8000"
+    printed = pytest_run(tmp_path, f"-odynamodb_endpoint={url}", "-n2", DB=url)
     assert "1 passed in" in printed, printed
 
 

@@ -24,14 +24,16 @@ from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Aim
 from trinamo.testing.routing.ports import accepts_connections, is_this_machine
 from trinamo.testing.routing.router import is_same_server
+from trinamo.testing.shared.backends import ServerIsDown
 from trinamo.testing.shared.cluster import SharedCluster
+from trinamo.testing.shared.options import WrongOptions
 
 # A URL without a path. Its groups are the URL without a final slash, and the port.
 _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
 _PORT_MAX: Final = 65_535
 _EARLY_SECONDS_MAX: Final = 2.0  # short, because the tests of this run may never use the server
 _SPARE_ACCOUNT: Final = "404404404404"
-"""Stands in for a sandbox that cannot be created. A subprocess finds no tables there, and so harms none."""
+"""Stands in for a sandbox that blocked sockets prevent. A subprocess finds no tables there, and so harms none."""
 _IN_COMMAND: Final = (
     "Its command has that URL. Let it read AWS_ENDPOINT_URL_DYNAMODB, or pass the URL in another variable."
 )
@@ -132,16 +134,22 @@ class Subprocesses:
         if not shared.extensions.uses_sandbox:
             return self._router.account
         # At a closed port, the subprocess may be the server itself.
-        if shared.cluster is None and not self._try_to_settle() and _may_be_open(server):
+        if shared.cluster is None and self._is_sandbox_blocked(server) and _may_be_open(server):
             return _SPARE_ACCOUNT
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
-    def _try_to_settle(self) -> bool:
-        """Try to create the tests' sandbox. Return False if that failed, as it does when the test blocks its sockets."""
+    def _is_sandbox_blocked(self, server: str) -> bool:
+        """Try to create the tests' sandbox. Return whether a test's blocked sockets may have prevented that."""
         with _despite_blocked_sockets():
-            self._shared.settle()
-            return True
-        return self._shared.cluster is not None
+            try:
+                self._shared.settle()
+            except ServerIsDown:
+                # Sockets that raise `OSError` look the same. Another machine is never probed, so it must have responded before.
+                return is_this_machine(urlsplit(server).hostname or "") or bool(self._has_paths)
+            except WrongOptions:  # the server has rejected the sandbox, so the sockets work
+                pass
+            return False
+        return self._shared.cluster is None
 
     def _serves(self, url: str) -> bool:
         """Whether the server accepts a URL with an account's path. It is asked only until it has answered."""
