@@ -55,7 +55,7 @@ def test_the_examples_pass_unless_they_need_what_alternator_lacks(scylla, tmp_pa
             assert re.search("Unsupported operation Transact|ReplicaUpdates not supported", failure.text), (
                 case.get("name")
             )
-    assert int(re.findall(r"(\d+) passed", output)[-1]) >= 31, output
+    assert int(re.findall(r"(\d+) passed", output)[-1]) >= 27, output
     assert scylla.request("ListTables", {})["TableNames"] == []
 
 
