@@ -69,10 +69,7 @@ def test_with_blocked_sockets_a_server_with_auth_gets_no_path(tmp_path):
         "[tests]\naws_access_key_id = 111111111111\naws_secret_access_key = a\n"
     )
     tests = BLOCKED.partition("def test_a_script")[0].replace("FAILURE", "throw")
-    write(
-        tmp_path,
-        {"test_a.py": tests + "def test_a(): assert '_account' not in subprocess.getoutput('echo $DB')"},
-    )
+    write(tmp_path, {"test_a.py": tests + SAME_URL})
     with serving("--nodes", "1", "--auth", str(keys)) as server:
         printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", ACCOUNT, DB=server.url)
     assert "1 passed in" in printed, printed
