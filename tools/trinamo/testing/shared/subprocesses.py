@@ -33,7 +33,7 @@ _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)
 _PORT_MAX: Final = 65_535
 _EARLY_SECONDS_MAX: Final = 2.0  # short, because the tests of this run may never use the server
 _SPARE_ACCOUNT: Final = "404404404404"
-"""Stands in for a sandbox that blocked sockets prevent. A subprocess finds no tables there, and so harms none."""
+"""Replaces the sandbox if a test has blocked its sockets. A subprocess finds no tables there, and so harms none."""
 _IN_COMMAND: Final = (
     "Its command has that URL. Let it read AWS_ENDPOINT_URL_DYNAMODB, or pass the URL in another variable."
 )
