@@ -1,7 +1,8 @@
 """Selects the release's test files that today's suite does not run in the same form.
 
 A test file is selected if it has changed, or if it uses a sample that has changed. A sample is a module that it imports, a
-`conftest.py` above it, or a file or folder that it names in a string.
+`conftest.py` above it, or a file or folder that it names in a string. Many tests write their own `shop.py`, so a name means
+a sample under a folder such as `tests/sim/` only in a file that is in that folder, names it, or imports from it.
 
 A move is no change: a file may move into a subfolder, and an internal name may come from another module.
 Neither is the mark `slow`, because CI runs both tiers, or `warm.run` in the place of `subprocess.run`.
@@ -120,12 +121,26 @@ def affected_files(old, changed):
     code = _test_code(old)
     test_folders = {each.parent for each in map(PurePosixPath, code) if each.name.startswith("test_")}
     uses = {path: _used_names(PurePosixPath(path), text) for path, text in code.items()}
+    # A file knows its own folder, those that its strings name, and those that it imports from.
+    known_folders = {
+        path: {None, _top_folder(path), *uses[path], *map(_top_folder, uses[path])} for path in code
+    }
     affected, new = set(), set(changed)
     while new:
         affected |= new
-        names = {name for path in new for name in _names_of(PurePosixPath(path), test_folders)}
-        new = {path for path in code.keys() - affected if uses[path] & names}
+        samples = [(_top_folder(path), _names_of(PurePosixPath(path), test_folders)) for path in new]
+        new = {
+            path
+            for path in code.keys() - affected
+            if any(folder in known_folders[path] and uses[path] & names for folder, names in samples)
+        }
     return affected
+
+
+def _top_folder(path):
+    """Return the folder directly under tests/ that has the path, or None if there is none."""
+    parts = path.split("/")
+    return parts[1] if parts[0] == "tests" and len(parts) > 2 else None
 
 
 def _used_names(path, text):

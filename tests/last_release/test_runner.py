@@ -118,6 +118,21 @@ def test_a_file_is_selected_if_it_or_its_sample_has_changed(tmp_path, edited, se
     assert set(re.findall(r"/test_(\w+)", " ".join(affected))) == selected
 
 
+@pytest.mark.parametrize("sample", ["tests/a/deep/shop.py", "tests/a/shop/app.py"])
+@pytest.mark.parametrize(
+    ("user", "code", "is_selected"),
+    [
+        ("tests/a/other/test_it.py", "", True),
+        ("tests/b/test_it.py", "FOLDER = TESTS / 'a'", True),
+        ("tests/b/test_it.py", "from a.places import FOLDER", True),
+        ("tests/b/test_it.py", "FOLDER = tmp_path", False),
+    ],
+)
+def test_a_name_means_a_sample_of_another_folder_only_with_that_folder(sample, user, code, is_selected):
+    old = {sample: b"", "tests/a/test_other.py": b"", user: f"{code}\nuse('shop.py', 'shop')".encode()}
+    assert (user in affected_files(old, {sample})) is is_selected
+
+
 @pytest.mark.parametrize(
     ("before", "after", "is_changed"),
     [
