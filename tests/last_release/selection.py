@@ -12,6 +12,7 @@ If only test functions of a file have changed, or name a changed page, only thos
 
 import ast
 import re
+from itertools import pairwise
 from pathlib import PurePosixPath
 
 from last_release.imports import PUBLIC
@@ -120,10 +121,12 @@ def affected_files(old, changed):
     """Return the changed paths, and the Python files under tests/ that use one of them, directly or not."""
     code = _test_code(old)
     test_folders = {each.parent for each in map(PurePosixPath, code) if each.name.startswith("test_")}
-    uses = {path: _used_names(PurePosixPath(path), text) for path, text in code.items()}
+    entries = _separate_entries(old)
+    uses = {path: _used_names(PurePosixPath(path), text, entries) for path, text in code.items()}
     # A file knows its own folder, those that its strings name, and those that it imports from.
     known_folders = {
-        path: {None, _top_folder(path), *uses[path], *map(_top_folder, uses[path])} for path in code
+        path: {None, _top_folder(path), *_named_files(text), *map(_top_folder, uses[path])}
+        for path, text in code.items()
     }
     affected, new = set(), set(changed)
     while new:
@@ -137,28 +140,42 @@ def affected_files(old, changed):
     return affected
 
 
+def _separate_entries(old):
+    """Return each pair of a folder and a name in it, except for modules that import a neighbor."""
+    entries = {pair for path in old for pair in pairwise(path.split("/"))}
+    for path in (PurePosixPath(each) for each in old if each.endswith(".py")):
+        modules = (package or module for package, _, module in IMPORT.findall(old[str(path)].decode()))
+        if any(f"{path.parent}/{module}.py" in old for module in modules):
+            entries.discard((path.parent.name, path.name))
+    return entries
+
+
 def _top_folder(path):
     """Return the folder directly under tests/ that has the path, or None if there is none."""
     parts = path.split("/")
     return parts[1] if parts[0] == "tests" and len(parts) > 2 else None
 
 
-def _used_names(path, text):
+def _used_names(path, text, entries):
     modules = set()
     for package, members, module in IMPORT.findall(text):
         modules |= {package, module, *(f"{package}.{each}" for each in re.findall(r"\w+", members))}
     files = {f"tests/{each.replace('.', '/')}{end}" for each in modules for end in (".py", "/__init__.py")}
     if path.name.startswith("test_"):
         files |= {str(each / "conftest.py") for each in path.parents}
-    return files | _named_files(text)
+    return files | _named_files(text, entries)
 
 
-def _named_files(text):
-    """Return the parts of all paths in strings. A page keeps its folder, because several pages share a name."""
+def _named_files(text, entries=()):
+    """Return the parts of all paths in strings. A page keeps its folder, because several pages share a name.
+
+    `entries` has pairs of a folder and a name in it. If a path continues with such a name, the folder is left out.
+    """
     names = set()
     for path in PATH.findall(text):
         page = PAGE.search(path)
-        names.update([page[1]] if page else path.split("/"))
+        pairs = pairwise([*path.split("/"), None])
+        names.update([page[1]] if page else (pair[0] for pair in pairs if pair not in entries))
     return names
 
 

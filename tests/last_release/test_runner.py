@@ -134,6 +134,26 @@ def test_a_name_means_a_sample_of_another_folder_only_with_that_folder(sample, u
 
 
 @pytest.mark.parametrize(
+    ("named", "is_selected"),
+    [
+        ("docs/recipes", True),
+        ("recipes/", True),
+        ("recipes/changed.py", True),
+        ("recipes/*.py", True),
+        ("recipes/{name}.py", True),
+        ("recipes/importer.py", True),
+        ("docs/recipes/same.py", False),
+        ("recipes/project", False),
+    ],
+)
+def test_a_path_through_a_folder_uses_only_its_end(named, is_selected):
+    old = {f"docs/recipes/{name}": b"" for name in ("changed.py", "same.py", "project/app.py")}
+    old["docs/recipes/importer.py"] = b"from changed import charge"
+    old["tests/test_it.py"] = f"use('{named}')".encode()
+    assert ("tests/test_it.py" in affected_files(old, {"docs/recipes/changed.py"})) is is_selected
+
+
+@pytest.mark.parametrize(
     ("before", "after", "is_changed"),
     [
         ("trinamo.chaos import Run", "trinamo.chaos.records import (\n    Run,\n)", False),
