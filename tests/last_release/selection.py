@@ -121,7 +121,7 @@ def affected_files(old, changed):
     """Return the changed paths, and the Python files under tests/ that use one of them, directly or not."""
     code = _test_code(old)
     test_folders = {each.parent for each in map(PurePosixPath, code) if each.name.startswith("test_")}
-    entries = _separate_entries(old)
+    entries = _separate_entries(old, test_folders)
     uses = {path: _used_names(PurePosixPath(path), text, entries) for path, text in code.items()}
     # A file knows its own folder, those that its strings name, and those that it imports from.
     known_folders = {
@@ -140,9 +140,15 @@ def affected_files(old, changed):
     return affected
 
 
-def _separate_entries(old):
-    """Return each pair of a folder and a name in it, except for modules that import a neighbor."""
-    entries = {pair for path in old for pair in pairwise(path.split("/"))}
+def _separate_entries(old, test_folders):
+    """Return each pair of a folder and a name in it that a test can use without the rest of that folder.
+
+    A change must select tests by that name alone, and a module of that name must import no other module of the folder.
+    """
+    entries = set()
+    for path in map(PurePosixPath, old):
+        names = _names_of(path, test_folders)
+        entries |= {(folder, name) for folder, name in pairwise(path.parts) if name in names}
     for path in (PurePosixPath(each) for each in old if each.endswith(".py")):
         modules = (package or module for package, _, module in IMPORT.findall(old[str(path)].decode()))
         if any(f"{path.parent}/{module}.py" in old for module in modules):

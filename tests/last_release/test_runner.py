@@ -154,6 +154,15 @@ def test_a_path_through_a_folder_uses_only_its_end(named, is_selected):
 
 
 @pytest.mark.parametrize(
+    ("named", "edited"),
+    [("samples/project", "samples/project/test_sale.py"), ("samples/conftest.py", "samples/conftest.py")],
+)
+def test_a_path_may_end_in_a_sample_with_tests_or_a_conftest(named, edited):
+    old = {f"tests/a/{edited}": b"", "tests/a/test_it.py": f"use('{named}')".encode()}
+    assert "tests/a/test_it.py" in affected_files(old, {f"tests/a/{edited}"})
+
+
+@pytest.mark.parametrize(
     ("before", "after", "is_changed"),
     [
         ("trinamo.chaos import Run", "trinamo.chaos.records import (\n    Run,\n)", False),
