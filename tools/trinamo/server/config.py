@@ -28,8 +28,10 @@ from trinamo.world import Durability
 
 if TYPE_CHECKING:
     from trinamo.gateway.http.sigv4 import Credentials
+    from trinamo.gateway.transaction_conflicts import HeldItems
     from trinamo.node.node import NodeConfig
     from trinamo.supervisor.loop.kinesis_sink import Sink
+    from trinamo.world import Clock
 
 Transport = Literal["memory", "tcp"]
 Mode = Literal["settled", "realistic"]
@@ -97,6 +99,8 @@ class Config:
     """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/dynamodb/capacity.md)."""
     partition_limit: int = _NODE.partition_limit
     """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
+    transaction_conflicts: bool = False
+    """Whether requests conflict with a running transaction within one partition too (docs/dynamodb/transactions.md)."""
     region: str = "us-east-1"
     """The region of requests without one."""
     project_regions: tuple[str, ...] = ()
@@ -179,6 +183,8 @@ class Config:
         _check_count("--partition-limit", self.partition_limit, PARTITION_WRITE_UNITS)
         if self.partition_limit != PARTITION_WRITE_UNITS and not self.throttling:
             raise ValueError("--partition-limit needs --throttling")
+        if self.transaction_conflicts and self.processes:
+            raise ValueError("--transaction-conflicts needs all nodes in one process: leave out --processes")
         if self.split_heat < 0:
             raise ValueError(f"--split-heat must be at least 0, not {self.split_heat}")
         if not self.replace_after_s > 0:
@@ -219,6 +225,14 @@ class Config:
         """Raise `error` if a test suite has chosen one node."""
         if self.one_node_reason is not None:
             raise error(f"{what} needs several nodes, but {self.one_node_reason}")
+
+    def make_held_items(self, clock: "Clock") -> "HeldItems | None":
+        """Return what the nodes of one process share for `transaction_conflicts`."""
+        if not self.transaction_conflicts:
+            return None
+        from trinamo.gateway.transaction_conflicts import HeldItems
+
+        return HeldItems(clock)
 
     def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.

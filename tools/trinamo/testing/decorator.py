@@ -238,6 +238,7 @@ def mock_dynamodb(
     nodes: int | None = None,
     partitions: int | None = None,
     types: Mapping[str, str] | None = None,
+    transaction_conflicts: bool | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -255,6 +256,7 @@ def mock_dynamodb(
     nodes: int | None = None,
     partitions: int | None = None,
     types: Mapping[str, str] | None = None,
+    transaction_conflicts: bool | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster handle the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
@@ -278,6 +280,7 @@ def mock_dynamodb(
         nodes=nodes,
         partitions=partitions,
         types=types,
+        transaction_conflicts=transaction_conflicts,
     )
     mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

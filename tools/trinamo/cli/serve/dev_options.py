@@ -23,6 +23,7 @@ from trinamo.cli.serve.server import (
     partition_limit_option,
     s3_option,
     throttling_option,
+    transaction_conflicts_option,
 )
 from trinamo.cli.serve.settings import setting
 
@@ -35,7 +36,7 @@ DEV_SECTIONS: Final[Sections] = {
     "Templates, triggers and other services": (
         "--parameter", "--types", "--update-tables", "--function", "--trigger", "--s3", "--kinesis-endpoint"
     ),
-    "Behave like AWS": ("--mode", "--throttling", "--partition-limit", "--wording"),
+    "Behave like AWS": ("--mode", "--throttling", "--partition-limit", "--transaction-conflicts", "--wording"),
     "Find bugs and waste": ("--chaos", "--chaos-rate", "--seed", "--advice", "--prices"),
     "Access": ("--auth", "--control-token", "--cors", "--allowed-host", "--tcp-port"),
     "Use another backend": ("--upstream", "--allow-writes", "--compare"),
@@ -137,6 +138,7 @@ _OPTIONS: Final = (
     ),
     throttling_option,
     partition_limit_option,
+    transaction_conflicts_option,
     click.option(
         "--chaos",
         is_flag=True,

@@ -49,6 +49,11 @@ partition_limit_option = setting(
     metavar="WRITES",
     help="With --throttling: the write units per second that a partition accepts. It accepts three times as many read units.",
 )
+transaction_conflicts_option = setting(
+    "--transaction-conflicts",
+    is_flag=True,
+    help="Reject requests that overlap with a transaction on the same item, as DynamoDB does. [default: only if the transaction spans partitions]",
+)
 control_token_option = click.option(
     "--control-token",
     envvar="TRINAMO_CONTROL_TOKEN",

@@ -78,7 +78,8 @@ class RequestRouter:
     def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
         """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
 
-        Only the general path has layers, injects faults, isolates accounts, throttles, and waits for a quorum or at the barrier.
+        Only the general path has layers, injects faults, isolates accounts, throttles, knows held items, and waits for a quorum
+        or at the barrier.
         """
         node, screen = gateway or self._connected_node(), self._layers.screen
         if (
@@ -88,6 +89,7 @@ class RequestRouter:
             or (self._layers.active and screen is None)
             or node.config.isolated
             or node.config.throttling
+            or node.config.held_items is not None
         ):
             for _, done in requests:
                 done(None)

@@ -104,7 +104,10 @@ class Cluster:
         # A node is `alone` if it was started by hand, with `trinamo node`, and not as one of `--processes`.
         alone = single is not None and not config.processes
         self.node_config = config.node_config(
-            alone=alone, bounds=bounds, consumed=lambda since: self.usage.consumed(since)
+            alone=alone,
+            bounds=bounds,
+            consumed=lambda since: self.usage.consumed(since),
+            held_items=config.make_held_items(self.clock),
         )
         self.aliases = self.node_config.table_aliases
         self.aliases.declared = {each.name: each for each in config.aliases}

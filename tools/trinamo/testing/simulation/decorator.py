@@ -9,7 +9,7 @@ from trinamo.base.collector import importing
 from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.private_names import SIMULATION
 from trinamo.testing.patches.support import require
-from trinamo.testing.shared.options import SIMULATED, SIMULATED_NODES
+from trinamo.testing.shared.options import SIMULATED, SIMULATED_CONFLICTS, SIMULATED_NODES
 from trinamo.testing.simulation.options import SimulationOptions, read_options
 
 if TYPE_CHECKING:
@@ -52,6 +52,7 @@ def simulate(
     fixtures: bool | None = None,
     seconds: float | None = None,
     expects: Iterable[type[BaseException] | str] = (),
+    transaction_conflicts: bool = False,
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -68,6 +69,7 @@ def simulate(
     fixtures: bool | None = None,
     seconds: float | None = None,
     expects: Iterable[type[BaseException] | str] = (),
+    transaction_conflicts: bool = False,
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -83,12 +85,16 @@ def simulate(
       By default, it does if the test needs a table that a fixture has created or changed.
     - `seconds`: the real time after which the search starts no further run. By default, there is no limit.
     - `expects`: the errors that callers may raise or catch in any run, as exception classes or error codes.
+    - `transaction_conflicts`: whether requests that overlap with a transaction on the same item are rejected in every
+      run, without a fault.
 
     Raises `ValueError` for an invalid argument.
     """
     __tracebackhide__ = True
     try:
-        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds, expects)
+        options = read_options(
+            tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds, expects, transaction_conflicts
+        )
     except ValueError as error:
         raise error.with_traceback(None) from None
     return functools.partial(_decorated, options) if test is None else _decorated(options, test)
@@ -122,6 +128,7 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
     others = [each for each in signature.parameters.values() if each.name != "sim"]
     vars(simulated).update({"__signature__": signature.replace(parameters=others), SIMULATED: True})
     setattr(simulated, SIMULATED_NODES, options.nodes)
+    setattr(simulated, SIMULATED_CONFLICTS, options.transaction_conflicts)
     return simulated
 
 

@@ -41,6 +41,7 @@ class SimulationOptions(NamedTuple):
     seconds: float | None
     has_default_faults: bool
     expected: ExpectedErrors
+    transaction_conflicts: bool
 
 
 def read_options(
@@ -53,6 +54,7 @@ def read_options(
     fixtures: Any = None,
     seconds: Any = None,
     expects: Any = (),
+    transaction_conflicts: Any = False,
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):
@@ -70,6 +72,10 @@ def read_options(
         raise ValueError(f"fixtures of simulate must be True or False, not {fixtures!r}")
     if seconds is not None and (type(seconds) not in (int, float) or not seconds > 0):
         raise ValueError(f"seconds of simulate must be a number above 0, not {seconds!r}")
+    if not isinstance(transaction_conflicts, bool):
+        raise ValueError(
+            f"transaction_conflicts of simulate must be True or False, not {transaction_conflicts!r}"
+        )
     declared = Options("simulate", tables, parameters).checked()
     kinds = _read_kinds(faults, nodes)
     return SimulationOptions(
@@ -83,6 +89,7 @@ def read_options(
         seconds,
         faults is None,
         read_expected(expects),
+        transaction_conflicts,
     )
 
 
