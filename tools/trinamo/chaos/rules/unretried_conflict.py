@@ -1,0 +1,122 @@
+"""Finds a counter in a transaction that nobody retries after a conflict.
+
+    client.transact_write_items(TransactItems=[{"Put": order}, {"Update": one_more_order}])
+
+Many callers change a counter, so their transactions overlap, and DynamoDB cancels some. The SDKs do not retry those.
+The counter may never be busy, so the findings are advice. hidden_error.py has the calls that hide a conflict, and shares
+its runs with this rule.
+"""
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.access.accesses import Access
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.records.arguments import places
+from trinamo.chaos.records.plans import Once, Outage, Plan
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Request, Site
+from trinamo.chaos.records.writes import locked_attributes, updated_attributes
+from trinamo.expressions import syntax
+from trinamo.expressions.parser import parse_update_text
+from trinamo.faults.behaviours import Behaviour, fitting
+
+UNRETRIED_CONFLICT: Final = "unretried_conflict"
+
+_EVENT_MEMBERS: Final = frozenset({"Records", "eventSource", "receiptHandle", "NewImage", "detail-type"})
+"""Members of the events of streams, queues, SNS, S3 and EventBridge, or of one of their records."""
+
+
+def checks(call: ExaminedCall) -> Iterator[Check]:
+    if not call.knows_results or call.usual.result.failed:
+        return
+    for write in call.first_requests():
+        if write.error or Behaviour.TRANSACTION_CONFLICT not in fitting(write):
+            continue
+        counters = [name for part in write.accesses for name in _counters(write, part)]
+        if counters and not _is_redelivered(call) and not _has_outer_caller(call, write.site):
+            yield Check(UNRETRIED_CONFLICT, write, partial(_examine, call, write, counters[0]))
+
+
+def _counters(write: Request, part: Access) -> Iterator[str]:
+    """Yield the attributes in which a part adds to a number or subtracts from it.
+
+    A part that changes what its condition compares, such as a version, has none. One of two overlapping callers must fail
+    there anyway.
+    """
+    if locked_attributes(attrs.evolve(write, accesses=[part])) & updated_attributes(part):
+        return
+    text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
+    actions = parse_update_text(text).actions if text else ()
+    if part.statement is not None:
+        actions, names = getattr(part.statement.body, "actions", ()), part.statement.names
+    values = part.members.get("ExpressionAttributeValues") or {}
+    for action in actions:
+        operand, head = action.operand, str(action.path.elements[0])
+        if isinstance(operand, syntax.Sum):
+            read = (str(each.elements[0]) for each in syntax.nodes(operand) if isinstance(each, syntax.Path))
+            counts = names.get(head, head) in {names.get(each, each) for each in read}
+        else:
+            is_added = action.section == "ADD" and isinstance(operand, syntax.Value)
+            counts = is_added and "N" in values.get(getattr(operand, "placeholder", ""), ())
+        if counts:
+            yield names.get(head, head)
+
+
+def _is_redelivered(call: ExaminedCall) -> bool:
+    """Whether the call handles an event that AWS delivers again after an error."""
+    values = (value for _, value in places(call.subject.arguments))
+    return any(isinstance(each, dict) and not _EVENT_MEMBERS.isdisjoint(each) for each in values)
+
+
+def _has_outer_caller(call: ExaminedCall, site: Site) -> bool:
+    """Whether another test reaches this call through further code, which may retry it. That test gets the check."""
+    depth = len(site.lines)
+    return any(
+        0 < depth < len(each.lines) and each.lines[:depth] == site.lines for each in call.suite.options
+    )
+
+
+def _examine(call: ExaminedCall, write: Request, counter: str) -> Experiment:
+    run = yield from call.run(Plan(Once(write.address, Behaviour.TRANSACTION_CONFLICT)))
+    is_retried = run.find(write.address._replace(ordinal=1)) is not None
+    if is_retried or not run.result.failed or not (yield from _is_unhandled(call, write, run.result)):
+        return None
+    ending = f"raised {run.result.error}" if run.result.error else f"responded with {run.result.status}"
+    text = (
+        f"the transaction that changes the counter {counter} was canceled once with the reason TransactionConflict,"
+        f" and the call {ending} without a retry"
+    )
+    return Verdict(write, text, confirmed=False)
+
+
+def _is_unhandled(call: ExaminedCall, write: Request, result: Result) -> Trial[bool]:
+    """Whether a call ends with the SDK's error, or with its own error for any failure of the database.
+
+    An error just for conflicts, or a status such as 409 or 503, leaves the retry to the caller on purpose.
+    """
+    if result.error == "TransactionCanceledException":
+        return True
+    passes_error_on = result.has_cause or "TransactionConflict" in result.text
+    if not (result.status == 500 or (result.status is None and passes_error_on)):
+        return False
+    outage = yield from call.run_if_it_ends(Plan(Outage(write.site)))
+    return outage is not None and (outage.result.error, outage.result.status) == (result.error, result.status)
+
+
+RULE: Final = Rule(
+    checks,
+    {
+        UNRETRIED_CONFLICT: Explanation(
+            "two transactions change a counter at the same time",
+            "DynamoDB cancels a transaction if another request is changing one of its items. The SDKs do not retry it, so"
+            " calls fail when the counter is busy.",
+            "If CancellationReasons has TransactionConflict, send the transaction again with jittered backoff. If callers"
+            " rarely share the item, or if they retry the call, accept this finding.",
+        )
+    },
+)
