@@ -3,6 +3,7 @@
 import subprocess
 
 import boto3
+from transact import transact
 
 MAILER = METRICS = "true"  # these stand for programs that send something
 members = boto3.resource("dynamodb", "us-east-1").Table("members")
@@ -23,7 +24,7 @@ def charge_once(member, cents):
         "UpdateExpression": "ADD fees :cents",
         "ExpressionAttributeValues": {":cents": cents},
     }
-    members.meta.client.transact_write_items(TransactItems=[{"Update": fee}])
+    transact(members.meta.client, [{"Update": fee}])
 
 
 def remind(member):

@@ -1,11 +1,11 @@
 """The complete example of docs/dynamodb/transactions.md."""
 
 import asyncio
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import boto3
 import pytest
+from tea import move, order_soon, ordering
 
 from trinamo.client import Attr, ConditionalCheckFailed, Set, TransactionCanceled
 
@@ -29,55 +29,26 @@ def db(dynamodb_url):
     return db
 
 
-def order(db, id, count):
-    put = {
-        "TableName": "orders",
-        "Item": {"id": id, "tea": count},
-        "ConditionExpression": "attribute_not_exists(id)",
-    }
-    take = {
-        "TableName": "stock",
-        "Key": {"id": "tea"},
-        "UpdateExpression": "SET #left = #left - :count",
-        "ConditionExpression": "#left >= :count",
-        "ExpressionAttributeNames": {"#left": "left"},
-        "ExpressionAttributeValues": {":count": count},
-    }
-    db.transact_write_items(TransactItems=[{"Put": put}, {"Update": take}])
-
-
 def left(db):
     return db.get_item(TableName="stock", Key={"id": "tea"}, ConsistentRead=True)["Item"]["left"]
 
 
 def test_an_order_takes_its_tea(db):
-    order(db, "a", 3)
+    assert order_soon(db, "a", 3)
     assert left(db) == 7
 
 
 def test_a_canceled_order_says_why(db):
     with pytest.raises(db.exceptions.TransactionCanceledException) as canceled:
-        order(db, "a", 11)
+        db.transact_write_items(TransactItems=ordering("a", 11))
     reasons = canceled.value.response["CancellationReasons"]
     assert [reason["Code"] for reason in reasons] == ["None", "ConditionalCheckFailed"]
     assert db.scan(TableName="orders")["Count"] == 0
 
 
-def order_soon(db, id, count, attempts=20):
-    for attempt in range(attempts):
-        try:
-            order(db, id, count)
-            return
-        except db.exceptions.TransactionCanceledException as canceled:
-            codes = {reason["Code"] for reason in canceled.response["CancellationReasons"]}
-            if codes - {"None", "TransactionConflict"} or attempt == attempts - 1:
-                raise
-        time.sleep(0.001 * 2 ** min(attempt, 7))
-
-
 def test_customers_who_order_at_the_same_time_all_get_their_tea(db):
     with ThreadPoolExecutor(8) as customers:
-        list(customers.map(lambda number: order_soon(db, str(number), 1), range(10)))
+        assert all(customers.map(lambda number: order_soon(db, str(number), 1), range(10)))
     assert left(db) == 0
 
 
@@ -89,7 +60,7 @@ def test_a_conflict_is_retried(db, dynamodb_faults):
 
 def test_an_order_whose_response_is_lost_counts_once(db, dynamodb_faults):
     lost = dynamodb_faults.drop_reply(operation="TransactWriteItems", count=1)
-    order(db, "a", 3)
+    assert order_soon(db, "a", 3)
     assert lost.fired == 1
     assert left(db) == 7
 
@@ -110,22 +81,6 @@ def test_two_calls_with_one_token_count_once(db):
     with ThreadPoolExecutor(2) as workers:
         list(workers.map(call, range(2)))
     assert left(db) == 7
-
-
-def move(db, count):
-    """Move tea from the stock into an order."""
-    changes = [("stock", "tea", -count), ("orders", "a", count)]
-    updates = [
-        {
-            "TableName": table,
-            "Key": {"id": id},
-            "UpdateExpression": "ADD #left :change",
-            "ExpressionAttributeNames": {"#left": "left"},
-            "ExpressionAttributeValues": {":change": change},
-        }
-        for table, id, change in changes
-    ]
-    db.transact_write_items(TransactItems=[{"Update": update} for update in updates])
 
 
 def total(db):

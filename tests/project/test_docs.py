@@ -40,6 +40,12 @@ def test_an_excerpt_is_part_of_its_file() -> None:
     assert [(path, code) for path, code in excerpts if not is_part(code, (DOCS / path).read_text())] == []
 
 
+def test_the_tutorial_shows_the_helper_that_other_pages_link_to() -> None:
+    blocks = BLOCK.finditer((DOCS / "start/tutorial.md").read_text())
+    [shown] = [block["code"] for block in blocks if block["note"] == "file: transact.py"]
+    assert (DOCS / "recipes/transact.py").read_text().endswith(shown)
+
+
 def is_part(code: str, text: str) -> bool:
     """A page may leave out the indentation."""
     return any(textwrap.indent(code, " " * width) in text for width in range(0, 17, 2))
@@ -90,7 +96,7 @@ def missing_lines(page: str, test: str, output: str) -> list[str]:
 
 @pytest.mark.slow
 def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
-    for name in "billing.py", "test_billing.py":
+    for name in "billing.py", "test_billing.py", "transact.py":
         shutil.copy(DOCS / "recipes" / name, tmp_path)
     command = re.search(r"```sh\npytest (.*)", (DOCS / "bugs/chaos.md").read_text())[1]
     output = pytest_run(tmp_path, *command.split())
@@ -165,7 +171,7 @@ STEP = re.compile(
 def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
     """Follow its steps in order, without AWS variables in the environment."""
     steps = list(STEP.finditer((DOCS / "start/tutorial.md").read_text()))
-    assert len(steps) == 6
+    assert len(steps) == 7
     assert steps[-1]["what"] == "no findings"
     assert sum(step["shown"] is not None for step in steps) == 1
     environment = neutral_environment()

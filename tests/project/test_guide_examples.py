@@ -7,10 +7,12 @@ A comment above a block makes it a step. The steps of a page run in order, in on
     <!-- fails with: TEXT -->   likewise, but its status must be 1
 
 If the next block is a `text` block without a comment, the command must print its lines too. "…" stands for any text.
+If a page links to `transact.py`, the folder has that file.
 """
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -51,6 +53,8 @@ def test_the_first_python_example_is_a_whole_file(page):
 def test_the_steps_of_a_page_go_as_it_says(page, tmp_path):
     environment = neutral_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
+    if "(../recipes/transact.py)" in page.read_text(encoding="utf-8"):
+        shutil.copy(DOCS / "recipes/transact.py", tmp_path)
     has_run = False
     for kind, what, code, shown in steps_of(page):
         if kind in ("file", "append to"):
