@@ -6,11 +6,13 @@
 `async_inventory.py` does the same with `trinamo.client`.
 """
 
+import random
 import time
 from collections.abc import Mapping
 from typing import Any
 
-ATTEMPTS_MAX = 12
+BUSY_S_MAX = 20
+RETRIED = {"None", "TransactionConflict", "ThrottlingError", "ProvisionedThroughputExceeded"}
 
 
 class SoldOut(Exception):
@@ -19,6 +21,10 @@ class SoldOut(Exception):
 
 class NotOpen(Exception):
     """The order does not exist, or has been canceled."""
+
+
+class NotWritten(Exception):
+    """The articles stayed busy, or an action is invalid."""
 
 
 def place(db: Any, order: str, lines: Mapping[str, int]) -> None:
@@ -77,19 +83,23 @@ def cancel(db: Any, order: str) -> None:
 
 
 def transact(db: Any, actions: list[dict[str, Any]]) -> None:
-    """Perform all actions, or none. Retries conflicts with other transactions, which boto3 does not.
+    """Perform all actions, or none. Retries conflicts and throttles, which boto3 does not.
 
     Raises `TransactionCanceledException` if a condition does not hold.
     """
-    for attempt in range(ATTEMPTS_MAX):
+    deadline, pause = time.monotonic() + BUSY_S_MAX, 0.05
+    while True:
         try:
             db.transact_write_items(TransactItems=actions)
             return
         except db.exceptions.TransactionCanceledException as canceled:
             if any(failed_conditions(canceled)):
                 raise
-        time.sleep(0.001 * 2**attempt)
-    raise TimeoutError(f"another transaction was in the way {ATTEMPTS_MAX} times")
+            codes = {reason["Code"] for reason in canceled.response["CancellationReasons"]}
+            if not codes <= RETRIED or time.monotonic() > deadline:
+                raise NotWritten(codes) from canceled
+        time.sleep(random.uniform(0, pause))
+        pause = min(2 * pause, 1)
 
 
 def failed_conditions(canceled: Any) -> list[bool]:

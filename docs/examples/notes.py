@@ -1,5 +1,7 @@
 """Notes, stored with PynamoDB. The model is the same for AWS and for Trinamo."""
 
+import uuid
+
 from pynamodb.attributes import NumberAttribute, UnicodeAttribute, UnicodeSetAttribute
 from pynamodb.exceptions import UpdateError
 from pynamodb.indexes import AllProjection, GlobalSecondaryIndex
@@ -27,6 +29,7 @@ class Note(Model):
     tag = UnicodeAttribute(null=True)
     readers = UnicodeSetAttribute(null=True)
     version = NumberAttribute(default=1)
+    last_edit = UnicodeAttribute(null=True)
 
     by_tag = ByTag()
 
@@ -37,9 +40,12 @@ class Conflict(Exception):
 
 def edit(note: Note, text: str) -> None:
     """Change the text of a note, unless it was changed since it was read."""
+    this_edit = str(uuid.uuid4())
+    is_retry = Note.last_edit == this_edit  # after a lost response, the version is already the new one
     try:
         note.update(
-            actions=[Note.text.set(text), Note.version.add(1)], condition=Note.version == note.version
+            actions=[Note.text.set(text), Note.version.set(note.version + 1), Note.last_edit.set(this_edit)],
+            condition=(Note.version == note.version) | is_retry,
         )
     except UpdateError as error:
         if error.cause_response_code == "ConditionalCheckFailedException":

@@ -13,6 +13,8 @@ The environment variable `TRADING_DB` names the database: `http://127.0.0.1:8000
 
 import asyncio
 import os
+import random
+import time
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
@@ -33,6 +35,7 @@ from trinamo.client import (
     connect,
 )
 
+BUSY_S_MAX = 20
 Money = Annotated[Decimal, Field(gt=0, max_digits=15, decimal_places=2)]
 
 
@@ -187,11 +190,13 @@ async def statement(user: str, exchange: TheExchange) -> list[Account | Trade]:
 
 @app.post("/users/{user}/trades")
 async def buy(user: str, purchase: Purchase, exchange: TheExchange) -> Account:
-    for _ in range(5):
+    deadline, pause = time.monotonic() + BUSY_S_MAX, 0.05
+    while time.monotonic() < deadline:
         try:
             return await exchange.buy(Trade(user, **purchase.model_dump()))
         except VersionConflict:
-            continue
+            await asyncio.sleep(random.uniform(0, pause))
+            pause = min(2 * pause, 1)
     raise HTTPException(503, "the account is busy; repeat the request")
 
 
