@@ -33,7 +33,7 @@ def under_load(faults, call, *, operation="TransactWriteItems", rejections=(), r
             return call(number)
         except rejections as rejection:
             return rejection
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - it is raised below
             errors.append(error)
 
     with ThreadPoolExecutor(CALLERS) as threads:
