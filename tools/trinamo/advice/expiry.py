@@ -1,7 +1,6 @@
 """Rules for TTL: items that never expire, and expired items that a call goes on to use."""
 
 from collections.abc import Hashable
-from decimal import Decimal
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
@@ -9,8 +8,8 @@ from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, as_json
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import item_after
 from trinamo.findings.senders import Sender
+from trinamo.findings.ttl_values import ttl_mistake
 
-SECONDS_MAX: Final = 10**12  # in milliseconds, 2001; in seconds, later than the year 9999 that means never
 EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB: it does not delete an item with an older TTL
 
 
@@ -58,11 +57,7 @@ class Expiry:
         if name is None:
             return
         value = (item_after(access, None) or {}).get(name) or {}
-        if "S" in value:
-            kind = "a string"
-        elif "N" in value and Decimal(value["N"]) >= SECONDS_MAX:
-            kind = "in milliseconds or a finer unit"
-        else:
+        if (kind := ttl_mistake(value)) is None:
             return
         evidence = f"{name} of {access.shown_key} is {kind}: {shown(as_json(value).decode())}"
         self._report(Finding(Rule.NEVER_EXPIRES, access.table.address, kind, exchange.sender, evidence))
