@@ -24,10 +24,18 @@ from trinamo.chaos.records.runs import (
     rejection,
     written,
 )
-from trinamo.model.requests.limits import BATCH_WRITES_MAX, ITEM_SIZE_MAX, TRANSACTION_ITEMS_MAX
+from trinamo.model.requests.limits import (
+    BATCH_STATEMENTS_MAX,
+    BATCH_WRITES_MAX,
+    ITEM_SIZE_MAX,
+    TRANSACTION_ITEMS_MAX,
+)
 from trinamo.model.values.sizes import item_size
 
 COPIES_MAX: Final = 3_000  # more fillers would cost seconds
+
+_PARTS_MAX: Final = {"BatchWriteItem": BATCH_WRITES_MAX, "BatchExecuteStatement": BATCH_STATEMENTS_MAX}
+"""Other batches take as many parts as a transaction."""
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -49,7 +57,7 @@ def _with_fillers(read: Request, count: int) -> Plan:
 
 def _batch(call: ExaminedCall, read: Request, batch: Request) -> Experiment:
     """Give the read one item more than the batch can take, if its Limit allows that. Then give it no item."""
-    most = BATCH_WRITES_MAX if batch.operation == "BatchWriteItem" else TRANSACTION_ITEMS_MAX
+    most = _PARTS_MAX.get(batch.operation, TRANSACTION_ITEMS_MAX)
     count = min(read.parameters.get("Limit") or most + 1, most + 1)
     with suppress(Abandoned):  # the run is given up if the call sends a request for each item
         run = yield from call.run(_with_fillers(read, count))
