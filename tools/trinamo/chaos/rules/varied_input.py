@@ -100,10 +100,18 @@ def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) 
             run = yield from call.run(plan)
         except Abandoned:  # the run is given up if the call sends a request for each element
             continue
+        # The code ignores further elements, so the list is a record such as `["p1", 5]`, which no caller leaves empty.
+        if len(variant) > len(value) + 1 and not run.result.failed and _size(run) == _size(call.usual):
+            return None
         harm = rejection(run, request.site) or _loss(call, request, run, value, variant)
         if harm:
             return Verdict(request, f"with {name} in the argument {_shown(place)}, {harm}", confirmed=False)
     return None
+
+
+def _size(run: Run) -> int:
+    """Count the values in the requests of a run."""
+    return sum(1 for request in run.requests for _ in places(request.parameters))
 
 
 def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: Any) -> str | None:
