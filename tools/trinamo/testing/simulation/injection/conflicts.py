@@ -32,11 +32,11 @@ def contested_item(loser: Attempt, winner: Attempt) -> UsedItem | None:
     if is_repetition or not (can_lose and can_win):
         return None
     key_names = {**loser.key_names, **winner.key_names}
-    locked = list(_items(winner, key_names))
-    return next((each for each in _items(loser, key_names) if each in locked), None)
+    locked = list(used_items(winner, key_names))
+    return next((each for each in used_items(loser, key_names) if each in locked), None)
 
 
-def _items(attempt: Attempt, key_names: Mapping[str, Sequence[str]]) -> Iterator[UsedItem]:
+def used_items(attempt: Attempt, key_names: Mapping[str, Sequence[str]]) -> Iterator[UsedItem]:
     for part in attempt.parts:
         if part.table is not None and (names := key_names.get(part.table.name)):
             attributes = attributes_of(part)

@@ -14,7 +14,8 @@ from trinamo.testing.simulation.injection.pages import limits_before_filter
 from trinamo.testing.simulation.plans import SERVER_ERROR, FaultKind
 from trinamo.testing.simulation.records import Attempt
 
-RETRIES_MAX: Final = 10  # the attempts of our client and of boto3's legacy mode; others make fewer
+RETRIES_MAX: Final = 10  # the attempts of our client and of boto3's legacy mode; other defaults are lower
+LONG_SERIES: Final = 100  # refusals for a sender that makes more attempts
 
 
 class FaultRow(NamedTuple):
