@@ -29,7 +29,8 @@ class Liar(SimulatedCluster):
     """A cluster whose answers are altered."""
 
     def __init__(self, machines: Sequence[Machine], lie: Lie, knobs: Knobs) -> None:
-        super().__init__(machines, Knobs(partition_limit=knobs.partition_limit))
+        kept = Knobs(partition_limit=knobs.partition_limit, transaction_conflicts=knobs.transaction_conflicts)
+        super().__init__(machines, kept)
         self.told = 0
         self._lie = lie
         self._rng = random.Random(1)
@@ -238,6 +239,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "batch": (batch_lacks_one, nothing_there),
     "copy": (no_records,),
     "clock": (one_missing,),
+    "conflicts": (end_not_seen,),
     "counter": (one_less, nothing_there),
     "tenants": (invented,),
     "disturbed": (batch_lacks_one, one_twice),

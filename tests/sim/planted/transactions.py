@@ -3,6 +3,7 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, whole_cluster
 from trinamo.cluster.transaction_coordinator import TransactionCoordinator
+from trinamo.gateway.transaction_conflicts import TransactionConflicts
 from trinamo.partition.evaluation.transactions import execute, finish
 from trinamo.partition.evaluation.writes import write
 from trinamo.supervisor.transaction_recovery import TransactionRecovery
@@ -11,6 +12,14 @@ UNDECIDED = {"prepared": 4, "committed": False, "after": 1}
 COMMITTED = {"prepared": 4, "committed": True, "after": 2}
 
 BUGS = (
+    Bug(
+        "a held item cancels the repetition of a committed transaction",
+        TransactionConflicts.is_repeated,
+        old="if record is None:",
+        new="if True:",
+        scenario=whole_cluster("conflicts"),
+        reason="was committed, and its repetition got",
+    ),
     Bug(
         "the cleanup removes a record that still has locks",
         TransactionCoordinator.remove_finished,

@@ -34,6 +34,7 @@ from trinamo.sim.workloads.tables.scaling import Scaling
 from trinamo.sim.workloads.tables.tables import Tables
 from trinamo.sim.workloads.tables.throttling import Throttling
 from trinamo.sim.workloads.transactions.bank import Bank
+from trinamo.sim.workloads.transactions.conflicts import Conflicts
 from trinamo.sim.workloads.transactions.funds import Funds
 from trinamo.sim.workloads.transactions.transact import Transact
 from trinamo.sim.workloads.workload import Workload
@@ -72,4 +73,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "power": Power,
     "blackout": Blackout,
     "writes": Writes,
+    "conflicts": Conflicts,
 }

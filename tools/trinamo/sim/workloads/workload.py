@@ -47,6 +47,10 @@ class Workload(ABC):
     """If given, the cluster throttles, with this limit."""
     feed_bytes: ClassVar[int | None] = None
     """If given, each node has this share of `--stream-bytes`."""
+    transaction_conflicts: ClassVar[bool] = False
+    """True if the cluster has `--transaction-conflicts`."""
+    takes_turns: ClassVar[bool] = True
+    """False if it runs only when it is named. One more workload in the turns would change what each recorded seed does."""
 
     def __init__(self, context: WorkloadContext) -> None:
         self.context = context

@@ -38,7 +38,6 @@ TABLE: Final = "lists"
 LENGTH_MAX: Final = 16  # then another list is used, since conditions and answers have the whole list
 ACTIONS_MAX: Final = 4
 REPEATS_MAX: Final = 3
-REPLAY_RATE: Final = 0.05
 IMPATIENT_RATE: Final = 0.1
 IMPATIENT_S: Final = 0.02
 _ACTS: Final = ("write", "write", "guard", "guard", "read", "read", "append", "get")
@@ -54,6 +53,8 @@ class Transact(Workload):
     tables: ClassVar = (declare(TABLE, "k"),)
     needs_steady_clock: ClassVar = True  # a token is valid for ten minutes
     expected_errors: ClassVar = (CONFLICT,)
+    replay_rate: ClassVar[float] = 0.05
+    """The share of committed transactions that are sent again."""
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
@@ -123,7 +124,7 @@ class Transact(Workload):
         match outcome:
             case Done():
                 transaction.outcome = TransactionOutcome.COMMITTED
-                if self.context.rng.random() < REPLAY_RATE:
+                if self.context.rng.random() < self.replay_rate:
                     await self._replay(client, node, request)
             case Refused(_, reasons):
                 transaction.outcome = TransactionOutcome.ABORTED
