@@ -23,6 +23,15 @@ def _table(browser: Browser, server: Server) -> None:
     make_table(browser, TABLE, **STREAM)
 
 
+def test_the_cluster_page_says_if_transactions_conflict(browser: Browser) -> None:
+    browser.wait_for("Clock")
+    assert "--transaction-conflicts" not in browser.script("return document.body.innerText")
+    with serving("--transaction-conflicts") as other:
+        browser.open(f"{other.url}/#/cluster")
+        browser.wait_for("With --transaction-conflicts")
+        browser.open("about:blank")  # the page would poll a server that has stopped
+
+
 def test_nodes_are_isolated_and_restarted_and_partitions_split(browser: Browser, server: Server) -> None:
     for id_ in "abcdef":
         put(browser, TABLE, id_)

@@ -57,6 +57,7 @@ def cluster_status(
         "namespace": {"account": account or namespace.account or signer, "region": namespace.region},
         "tables": [_table(node_reports, record, aliases.get(record.address)) for record in tables],
         "partitions": partitions,
+        **({"transaction_conflicts": True} if cluster.config.transaction_conflicts else {}),
         "ledger": {"partitions": [SYSTEM_PARTITION]},
         "hidden_partitions": [
             _partition(node_reports, route, record, index) | {"purpose": purpose}
