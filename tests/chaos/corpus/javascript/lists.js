@@ -47,8 +47,8 @@ export async function joinInAnyOrder(owner) {
   return items.map((item) => item.sk).join(", ");
 }
 
-export async function listInTheCatalog(owner) {
-  await db.put({ ...row(owner, { sk: "a", price: 1 }), TableName: "catalog" });
+export async function listInTheShop(owner) {
+  await db.put(row(owner, { sk: "a", price: 1 }));
 }
 
 export async function padOnlyTwoEmptyTables(owner) {

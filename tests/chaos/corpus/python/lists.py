@@ -50,8 +50,8 @@ def join_in_any_order(owner):
     return ", ".join(item["sk"] for item in items)
 
 
-def list_in_the_catalog(owner):
-    db.put_item(**row(owner, {"sk": "a", "price": 1}) | {"TableName": "catalog"})
+def list_in_the_shop(owner):
+    db.put_item(**row(owner, {"sk": "a", "price": 1}))
 
 
 def pad_only_two_empty_tables(owner):
