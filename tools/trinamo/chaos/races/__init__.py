@@ -27,6 +27,7 @@ trusts a race with a rival.
     race_outcomes   step 4: judges a run in which another caller came between a read and a write
     rivals          made-up second callers
     elements        made-up elements of collections, which a rival adds
+    lost_elements   shows that a write of a whole collection loses such an element
     locks           recognizes an application's optimistic locks
     soft_deletes    recognizes a write that marks an item as deleted
 
