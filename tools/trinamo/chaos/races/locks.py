@@ -42,10 +42,10 @@ def versions_of(write: Request) -> set[str]:
     """
     existing = [before.item for before, _ in write.changes.values() if before.item]
     missing = {name for name in tested_attributes(write) for item in existing if name not in item}
-    return (locked_attributes(write) | missing) & _changed_attributes(write)
+    return (locked_attributes(write) | missing) & changed_attributes(write)
 
 
-def _changed_attributes(write: Request) -> set[str]:
+def changed_attributes(write: Request) -> set[str]:
     # With a frozen clock, a write sets a time to the value that it already has.
     found = {name for part in write.accesses for name in updated_attributes(part)}
     for before, after in write.changes.values():
@@ -59,14 +59,14 @@ def locking_of(call: ExaminedCall, write: Request) -> Trial[Locking]:
 
     A lock rejects the slower of two concurrent calls. It lets a later call pass, which takes the lock again.
     """
-    if not _may_lock(write):
+    if not may_lock(write):
         return Locking.NONE
     # Caller B makes the same call, first before A, and then while A's write is held. A run is None if a caller
     # keeps waiting.
     serial = yield from call.run_if_it_ends(Plan(second=Second("before")))
     raced = yield from call.run_if_it_ends(Plan(second=Second(write.address)))
     # The later call may write from another line, since the item has a version by then.
-    locks_again = serial is not None and any(each.wrote and _may_lock(each) for each in serial.of("A"))
+    locks_again = serial is not None and any(each.wrote and may_lock(each) for each in serial.of("A"))
     is_exclusive = raced is not None and write.site in rejected_sites(raced.of("A"))
     if is_exclusive and locks_again:
         return Locking.UNCLEAR if _is_bypassed(call, write) else Locking.OBEYED
@@ -74,7 +74,7 @@ def locking_of(call: ExaminedCall, write: Request) -> Trial[Locking]:
     return Locking.UNCLEAR if versions_of(write) else Locking.NONE
 
 
-def _may_lock(write: Request) -> bool:
+def may_lock(write: Request) -> bool:
     """Whether a write's condition could be a lock.
 
     It could if it tests an attribute that the write changes. If the write creates an item, any tested attribute counts,
@@ -82,7 +82,7 @@ def _may_lock(write: Request) -> bool:
     """
     creates = any(not before.item for before, _ in write.changes.values())
     tested = tested_attributes(write)
-    return bool(tested if creates else tested & _changed_attributes(write))
+    return bool(tested if creates else tested & changed_attributes(write))
 
 
 def _is_bypassed(call: ExaminedCall, write: Request) -> bool:
