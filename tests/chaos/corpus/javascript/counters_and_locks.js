@@ -5,6 +5,7 @@ import { IF_NEW, Refused, at, change, db, load, row, sleep } from "./common.js";
 const IF_IT_EXISTS = { ConditionExpression: "attribute_exists(pk)" };
 
 async function countAndRead(pk) {
+  // chaos: accept unretried_conflict
   await db.transactWrite({ TransactItems: [{ Update: change(pk, "ADD rounds :one", { one: 1 }) }] });
   return (await load(pk)).rounds;
 }

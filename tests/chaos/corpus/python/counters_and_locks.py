@@ -7,6 +7,7 @@ from app.common import IF_NEW, Refused, at, change, db, load, row
 
 
 def _count_and_read(pk):
+    # chaos: accept unretried_conflict
     db.transact_write_items(TransactItems=[{"Update": change(pk, "ADD rounds :one", one=1)}])
     return int(load(pk)["rounds"])
 
