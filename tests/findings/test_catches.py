@@ -185,3 +185,90 @@ def test_a_baseline_entry_covers_one_handler(tmp_path):
     report.add(tax)
     baseline = Baseline.parse(report.as_baseline().dump())
     assert [bug.place for bug in bugs_of(tmp_path, tax_of_page, stock, baseline=baseline)] == ["shop.py:14"]
+
+
+CALL = "table.put_item(Item=key)  # 1"
+LOG = "except ClientError:  # inner\n    log(key)"
+
+
+def looped(header, *, before="", sent="", handler=LOG, after="", rest=""):
+    """Return a module whose request is in a loop. `sent` follows the request, `after` the handler, and `rest` the loop."""
+    guarded_lines = textwrap.indent(f"{CALL}\n{sent}", "    ")
+    body = textwrap.indent(f"{before}\ntry:\n{guarded_lines}\n{handler}\n{after}", "    ")
+    return PYTHON.format(inner=textwrap.indent(f"{header}\n{body}\n{rest}", "    "), caught="Exception")
+
+
+COLLECT = "except ClientError as error:  # inner\n    failed.append(error)"
+OVER_KEYS = looped("for key in keys:")
+
+
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        (OVER_KEYS, "inner"),
+        (looped("for index in range(len(keys)):", sent="saved += 1"), "inner"),
+        (looped("for attempt in exam.attempts:"), "inner"),
+        (looped("for key in keys:", before="if not key:\n    return 400"), "inner"),
+        (looped("for key in keys:", sent="log('no return')", rest="raise Done"), "inner"),
+        (looped("for key in keys:", handler=COLLECT, rest="return len(failed)"), "inner"),
+        (looped("for key in keys:", handler=COLLECT, rest="if failed:\n    raise Partial"), "outer"),
+        (looped("for pause in (1, 2, 4):", sent="return"), "outer"),
+        (looped("for table in replicas:", after="else:\n    break"), "outer"),
+        (looped("for _ in schedule:", sent="ok = True", after="if ok:\n    return"), "outer"),
+        (looped("for _ in schedule:", before="if not left:\n    break", sent="left = rest()"), "outer"),
+        (looped("while not job.is_done:"), "outer"),
+    ],
+)
+def test_a_handler_in_a_loop_hides_the_error_unless_the_loop_retries_or_raises_it(tmp_path, text, named):
+    assert named_mark(tmp_path, finding_in(tmp_path, "rates.py", text)) == named
+
+
+SCRIPT_WITH_LOOP = """\
+async function save(keys) {
+  HEADER {
+    try {
+      await db.send(new PutCommand(key)); // 1
+      SENT
+    } catch (error) { // inner
+      console.warn(error);
+    }
+  }
+}
+export const rate = async (key) => {
+  OUTER
+};
+""".replace("OUTER", TRY)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("header", "sent", "named"),
+    [
+        ("for (const key of keys)", "", "inner"),
+        ("for (let i = 0; i < count; i++)", "const saved = true;", "inner"),
+        ("for await (const key of keys)", "saved++;", "inner"),
+        ("for (const ms of [10, 100])", "break;", "outer"),
+        ("for (let i = 0; i < 3 && !saved; i++)", "saved = true;", "outer"),
+    ],
+)
+def test_javascript_tells_a_retry_from_a_loop_over_items_likewise(tmp_path, header, sent, named):
+    text = SCRIPT_WITH_LOOP.replace("HEADER", header).replace("SENT", sent)
+    assert named_mark(tmp_path, finding_in(tmp_path, "rates.ts", text)) == named
+
+
+BASELINE_AT_OUTER_HANDLER = """{"version": 1, "strict_levels": true, "findings": [{
+  "path": "rates.py", "function": "f2", "code": "except Exception: # outer", "occurrence": 0,
+  "kind": "swallowed_error", "caller": "", "level": "advice"
+}]}"""
+
+
+def test_a_baseline_of_version_0_16_still_hides_a_loop_by_its_outer_handler(tmp_path):
+    baseline = Baseline.parse(BASELINE_AT_OUTER_HANDLER)
+    assert bugs_of(tmp_path, finding_in(tmp_path, "rates.py", OVER_KEYS), baseline=baseline) == []
+    without_loop = looped("if key:")
+    assert len(bugs_of(tmp_path, finding_in(tmp_path, "rates.py", without_loop), baseline=baseline)) == 1
+
+
+def test_a_comment_for_version_0_16_still_accepts_a_loop_at_its_outer_handler(tmp_path):
+    text = OVER_KEYS.replace("# outer", "# chaos: accept swallowed_error")
+    assert bugs_of(tmp_path, finding_in(tmp_path, "rates.py", text)) == []
