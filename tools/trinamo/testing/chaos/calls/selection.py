@@ -128,6 +128,8 @@ def choose(
     suite.held_locks.observe(list(visits.writes))
     for entry, visit in list(visits.by_entry.items()):
         candidate, reason = None, obstacle or _obstacle(visit)
+        if reason is Reason.TRIGGER and visit.stack.in_trigger:
+            reason = Reason.HANDLER
         if visit.sites and not visit.stack.arranges:
             choice.sites |= visit.sites
             if _is_left_out_for_effects(suite, visit, reason, hazards):

@@ -67,6 +67,8 @@ class Visits:
         """The globals of the modules that lead to requests, by their `id`. A repeat begins by restoring them."""
         self.unknown = 0
         """Counts the requests for items whose line is unknown."""
+        self.has_library_requests = False
+        """Whether the test has called an installed library that sends requests for items, such as a session store."""
         self.writes: list[OrdinaryWrite] = []
         """The writes of all calls and of the test's own code, in their order. Only the ordinary run records them.
 
@@ -85,7 +87,9 @@ class Visits:
         """Respond to a request with `handle`, and record it. `call` is None if no patched SDK of this process has sent it."""
         if call is None or call.stack.entry is None:
             has_no_line = call is None or not call.stack.lines
-            self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
+            if Trait.ITEMS in row_of(sent.operation).traits:
+                self.unknown += has_no_line
+                self.has_library_requests |= call is not None and call.stack.is_of_library
             if self._journal is not None:
                 return await self._journal.record(sender_of(call), handle, sent)
             return await self._answer_test_code(call, handle, sent)

@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from trinamo.access.operations import Trait, row_of
 from trinamo.chaos import rules
 from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.outcomes import evidence
@@ -201,8 +202,7 @@ class FirstPass:
             # CreateTable.
             visit.may_set_up_once = test.shares_data
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
-        obstacle = None if test.can_repeat_calls else Reason.ENVIRONMENT
-        choice = test.choice = self._choose(test.item, visits, obstacle, test.hazards)
+        choice = test.choice = self._choose(test.item, visits, test.obstacle, test.hazards)
         # Only reruns can examine a trigger's function, and any forbidden side effect rules them out.
         if test.has_trigger_under_test and test.hazards.forbidden:
             test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
@@ -211,11 +211,9 @@ class FirstPass:
             choice.has_trigger = True
         if not outcome.passed:  # a rerun shows a bug only by failing a test that otherwise passes
             choice.forgo_whole_runs()
-        # A `Choice` is false if it has neither a candidate nor a trigger. `unknown` counts the requests without a known
-        # line.
+        # A `Choice` is false if it has neither a candidate nor a trigger.
         if not choice.sites and not choice:
-            reason = "no lines" if visits.unknown else "no requests"
-            test.note.setdefault("reason", "failed" if outcome.failed else reason)
+            test.note.setdefault("reason", "failed" if outcome.failed else _why_no_sites(visits))
 
     def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
         """Validate the mocked requests, and choose the mocked calls to repeat."""
@@ -276,6 +274,21 @@ def _reason_to_skip(test: WatchedTest, outcome: PhaseOutcome) -> Reason | None:
     if outcome.reports[-1].skipped or hasattr(outcome.reports[-1], "wasxfail"):
         return Reason.XFAIL  # a finding could not fail it
     return Reason.STOPPED if _is_urgent(outcome, test.item) else None
+
+
+def _why_no_sites(visits: Visits) -> str:
+    """Return why a test that sends requests has no request site to examine, as a key of the summary's `REASONS`."""
+    if visits.unknown:
+        return "no lines"
+    if visits.has_library_requests:
+        return "library"
+    calls = (each for each in list(visits.by_entry.values()) if not each.stack.arranges)
+    traits = [row_of(request.operation).traits for each in calls for request in each.requests]
+    if any(Trait.ITEMS in each for each in traits):  # such as a transaction that only checks conditions
+        return "no items"
+    if any(Trait.STREAM in each for each in traits):
+        return "streams"
+    return "control plane" if traits else "no requests"
 
 
 def _is_urgent(outcome: PhaseOutcome, item: pytest.Item) -> bool:

@@ -11,6 +11,7 @@ from typing import Any
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -84,10 +85,7 @@ class Tap:
             # A large request is not analyzed here, so it may be a write.
             if request.large or changes_tables(request.operation) or writes_items(request.accesses):
                 test.note_write(request.operation, [each.name for each in request.accesses])
-            # A call cannot be repeated if its writes cannot be undone unnoticed. An undo would reach any trigger (`_all` lists
-            # them) and the other database of `upstream` or `compare`. Outside settled mode, a lagging replica could miss it.
-            if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
-                test.can_repeat_calls = False
+            test.obstacle = _obstacle_to_undoing(cluster) or test.obstacle
             # `slots` also has the nodes that the test has stopped.
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
@@ -136,3 +134,14 @@ class Tap:
         if test is not None and not defined.in_test:
             test.has_trigger_under_test = True
         return deliver() if whole is None else whole.deliver(defined, deliver)
+
+
+def _obstacle_to_undoing(cluster: Cluster) -> Reason | None:
+    """Return why writes cannot be undone unnoticed. An undo would reach a trigger or another database, or miss a lagging replica."""
+    if cluster.config.upstream:
+        return Reason.UPSTREAM
+    if cluster.config.compare:
+        return Reason.COMPARISON
+    if cluster.triggers._all:
+        return Reason.TRIGGER
+    return None if cluster.config.mode == "settled" else Reason.REALISTIC

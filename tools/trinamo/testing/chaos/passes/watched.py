@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 import attrs
 import pytest
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
 from trinamo.testing.chaos.calls.hazards import Hazards
@@ -67,8 +68,8 @@ class WatchedTest:
     """Whether any request has reached the cluster during the test."""
     writes: bool = False
     """Whether it or any of its fixtures has changed items or tables."""
-    can_repeat_calls: bool = True
-    """False if writes cannot be undone unnoticed: with a trigger, in realistic mode, or with another database behind Trinamo."""
+    obstacle: Reason | None = None
+    """Why its writes cannot be undone unnoticed, so that none of its calls can be repeated alone."""
     has_faults: bool = False
     """Whether the test itself injects faults, turns on throttling or stops a node."""
     has_trigger_under_test: bool = False
