@@ -12,14 +12,17 @@ interface Request {
 }
 type Handler = (args: { request: Request }) => Promise<unknown>;
 
+interface MiddlewareStack {
+  add(middleware: (next: Handler) => Handler, options: object): void;
+  remove(name: string): void;
+}
+
 interface Command {
-  middlewareStack?: {
-    add(middleware: (next: Handler) => Handler, options: object): void;
-    remove(name: string): void;
-  };
+  middlewareStack?: MiddlewareStack;
 }
 
 interface Client {
+  middlewareStack?: MiddlewareStack;
   config?: RetryConfig & { serviceId?: string; credentials?: () => Promise<object> };
   /** With a callback, it returns nothing. */
   send(this: Client, command: Command, ...rest: unknown[]): Promise<unknown> | undefined;
@@ -46,7 +49,7 @@ export function patchSdk(name: string, exports: Record<string, unknown>): void {
 function routed(send: Client["send"]): Client["send"] {
   return function (command, ...rest) {
     const { file } = shared;
-    const stack = command?.middlewareStack;
+    const stack = stackOf(this, command);
     if (!file || !stack || !this.config?.serviceId?.startsWith("DynamoDB")) return send.call(this, command, ...rest);
     // A provider might ask SSO or STS. A client of a host that passes through needs its own keys.
     if (!file.settings.passThrough?.length) this.config.credentials = placeholder;
@@ -76,6 +79,12 @@ function routed(send: Client["send"]): Client["send"] {
       stack.remove(MIDDLEWARE);
     }
   };
+}
+
+/** An early document command ignores its own stack. That of the client can serve, since `send` reads it before it returns. */
+function stackOf(client: Client, command?: Command): MiddlewareStack | undefined {
+  const isEarly = command?.middlewareStack && "inputKeyNodes" in command && !("clientCommand" in command);
+  return isEarly ? client.middlewareStack : command?.middlewareStack;
 }
 
 async function redirect(
