@@ -6,6 +6,7 @@ are *random*, or *noise*, and the others are *steady*. So only the balance count
 the *expected* item beside the *actual* one.
 
     compare     whether two outcomes differ
+    times       when a time has only shifted
     contrasts   the text that shows where they differ
     evidence    turns a verdict into a finding
 

@@ -1,0 +1,141 @@
+"""Chaos reaches the same verdicts whether the clock stands still or jumps a second between calls."""
+
+import pytest
+
+from testing.chaos.chaos_runs import run
+from testing.fresh_project import write
+
+pytestmark = pytest.mark.slow
+
+APP = """
+import boto3, clock
+from datetime import UTC, datetime
+
+rows = boto3.resource("dynamodb", "us-east-1").Table("rows")
+
+def load(key, consistent=False):
+    return rows.get_item(Key={"id": key}, ConsistentRead=consistent).get("Item")
+
+def fill(key):
+    if item := load(key):
+        return item
+    item = {"id": key, "rate": "1.08", "ends": clock.now() + 600}
+    rows.put_item(Item=item)
+    return item
+
+def fill_with_a_nested_text(key):
+    if not load(key):
+        rows.put_item(Item={"id": key, "meta": {"at": datetime.fromtimestamp(clock.now(), UTC).isoformat()}})
+
+def fill_at(key, now):
+    if not load(key):
+        rows.put_item(Item={"id": key, "ends": (now + 600) * 1000})
+    return "1.08"
+
+def fill_much_later(key, now):
+    if not load(key):
+        rows.put_item(Item={"id": key, "ends": now + 600})
+    return "1.08"
+
+def upsert(key, now):
+    old = load(key, True) or {}
+    rows.put_item(Item={"id": key, "created": old.get("created", now), "updated": now})
+
+def slide(key, now):
+    if load(key, True).get("seen", 0) < now:
+        rows.update_item(Key={"id": key}, UpdateExpression="SET seen = :now", ExpressionAttributeValues={":now": now})
+
+def keep_the_newest(key, at, degrees):
+    old, new = load(key, True), {"id": key, "at": at, "degrees": degrees}
+    rows.put_item(Item=old if old and old["at"] >= at else new)
+
+def record(key, at):
+    if (load(key) or {"at": 0})["at"] < at:
+        rows.put_item(Item={"id": key, "at": at})
+
+def revoke(key):
+    rows.put_item(Item={"id": key, "revoked": True, "ends": clock.now()})
+
+def renew(key):
+    if not load(key)["revoked"]:
+        values = {":ends": clock.now() + 60}
+        rows.update_item(Key={"id": key}, UpdateExpression="SET ends = :ends", ExpressionAttributeValues=values)
+
+def extend(key):
+    rows.update_item(Key={"id": key}, UpdateExpression="ADD ends :more", ExpressionAttributeValues={":more": 5})
+
+def count_bytes(key):
+    rows.put_item(Item={"id": key, "used": load(key, True)["used"] + 1})
+"""
+CLOCK = """
+import itertools, os
+
+readings = itertools.count(1_800_000_000, int(os.environ["STEP"]))
+
+def now():
+    return next(readings)
+"""
+TESTS = """
+import app, clock, pytest
+from tables import table
+
+pytestmark = pytest.mark.dynamodb(tables=[table("rows")])
+
+def test_fill():
+    app.fill("a")
+    app.fill("a")
+
+def test_fill_with_a_nested_text():
+    app.fill_with_a_nested_text("b")
+    app.fill_with_a_nested_text("b")
+
+def test_fill_at():
+    app.fill_at("c", clock.now())
+    app.fill_at("c", clock.now())
+
+def test_fill_much_later():
+    app.fill_much_later("d", 1_800_000_000)
+    app.fill_much_later("d", 1_800_000_300)
+
+def test_upsert():
+    app.upsert("e", "2030-01-03T10:00:00Z")
+
+def test_slide():
+    app.rows.put_item(Item={"id": "f"})
+    app.slide("f", clock.now())
+
+def test_keep_the_newest():
+    app.keep_the_newest("g", clock.now(), 21)
+
+def test_record():
+    app.record("h", 1_800_000_001)
+    app.record("h", 1_800_000_000)
+
+def test_renew():
+    app.rows.put_item(Item={"id": "i", "revoked": False})
+    app.revoke("i")
+    app.renew("i")
+
+def test_extend():
+    app.rows.put_item(Item={"id": "j", "ends": clock.now()})
+    app.extend("j")
+
+def test_count_bytes():
+    app.rows.put_item(Item={"id": "k", "used": 1_800_000_000})
+    app.count_bytes("k")
+"""
+
+
+@pytest.mark.parametrize("step", ["0", "1"])
+def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_path, step):
+    write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": TESTS})
+    stale = run(tmp_path, "--dynamodb-chaos-only=stale_reads,lost_answer", STEP=step)
+    assert levels(stale) == {"test_record": True, "test_renew": True, "test_extend": True}, stale.output
+    [renewal] = stale.of("test_renew")
+    assert "a write that its check should have prevented" in renewal.text
+    races = run(tmp_path, "--dynamodb-chaos-only=race", "-k", "upsert or slide or newest or bytes", STEP=step)
+    assert levels(races) == {"test_slide": False, "test_keep_the_newest": True, "test_count_bytes": True}
+
+
+def levels(result):
+    return {test: each.confirmed for each in result.findings for test in each.tests}
