@@ -7,6 +7,7 @@ the *expected* item beside the *actual* one.
 
     compare     whether two outcomes differ
     times       when a time has only shifted
+    versions    which numbers may have gaps
     contrasts   the text that shows where they differ
     evidence    turns a verdict into a finding
 
