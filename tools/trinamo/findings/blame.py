@@ -29,6 +29,8 @@ Places = tuple[str, ...]
 READS: Final = ("index_lag", "race", "stale_reads", "replica_lag")
 """The ways in which a read is out of date when the code acts on it. An earlier kind has the more complete fix."""
 PAGES: Final = ("short_pages", "empty_pages")
+REPEATS: Final = ("duplicate_records", "lost_answer")
+"""The ways in which a write is applied twice. The fix of the first also covers the second."""
 OF_DEPLOYMENT: Final = ("table_mismatch", "missing_permission")
 """The kinds whose fix is in a template. They can make every call fail."""
 
@@ -49,7 +51,7 @@ class Fork(NamedTuple):
 
 def family_of(kind: str) -> tuple[str, ...]:
     """Return the kinds that one bug can show itself as."""
-    return next((each for each in (READS, PAGES) if kind in each), (kind,))
+    return next((each for each in (READS, PAGES, REPEATS) if kind in each), (kind,))
 
 
 def read_and_write(finding: Finding) -> tuple[Stack, Stack]:
@@ -185,7 +187,7 @@ class Blame:
     def __init__(self, findings: Sequence[Finding]) -> None:
         # Each is keyed by the innermost lines of stacks.
         self._operations: defaultdict[Places, set[str]] = defaultdict(set)
-        self._variants: defaultdict[tuple[str, Places], set[Hashable]] = defaultdict(set)
+        self._variants: defaultdict[tuple[tuple[str, ...], Places], set[Hashable]] = defaultdict(set)
         self._readers: defaultdict[Places, set[str]] = defaultdict(set)
         self._forks: set[Places] = set()
         self._reads_of_steps: set[Places] = set()
@@ -198,7 +200,7 @@ class Blame:
         variants = _parts_from_callers(finding)
         for inner in _inner_parts(own(finding.lines)):
             self._operations[inner].update(finding.request.split()[:1])
-            self._variants[finding.kind, inner].update(variants)
+            self._variants[family_of(finding.kind), inner].update(variants)
 
     def _learn_read(self, finding: Finding) -> None:
         read, write = read_and_write(finding)
@@ -247,7 +249,8 @@ class Blame:
         """A line that sends different requests only passes on what its callers have written."""
 
         def is_wrapper(inner: Places) -> bool:
-            return len(self._variants[finding.kind, inner]) > 1 or len(self._operations[inner]) > 1
+            variants = self._variants[family_of(finding.kind), inner]
+            return len(variants) > 1 or len(self._operations[inner]) > 1
 
         parts = _inner_parts(own(finding.lines))
         return next((depth for depth, each in enumerate(parts) if not is_wrapper(each)), 0)
@@ -255,7 +258,7 @@ class Blame:
 
 def _parts_from_callers(finding: Finding) -> Sequence[Hashable]:
     """Return what has caused a finding. If that differs between the findings of one line, its callers have supplied it."""
-    if finding.kind == "lost_answer":
+    if finding.kind in REPEATS:
         return finding.updates
     if finding.kind == "rejected_request" and request_form(finding) in _TRANSACTIONS:
         # A helper can split a batch, but only the caller knows which of the items that it has read must stay together.
