@@ -4,17 +4,23 @@
 
 stale_read.py needs an item that the GSI can miss. Without one, this rule answers the read with a filler. If the call then
 stops writing, it uses the GSI as a check. That is advice, because no run has shown a wrong outcome.
+
+A call whose transaction also checks a marker item is correct. Its read of the GSI only saves a failed transaction.
 """
 
 from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from trinamo.access.accesses import Access, Action
+from trinamo.access.operations import Trait, row_of
+from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.pages.paging import Pages
-from trinamo.chaos.pages.ranges import reads_range
+from trinamo.chaos.pages.ranges import covers, made_up_item, reads_range
+from trinamo.chaos.records.arguments import scalars
 from trinamo.chaos.records.plans import Plan
-from trinamo.chaos.records.runs import Request, written
+from trinamo.chaos.records.runs import Request
 from trinamo.faults.behaviours import Behaviour
 
 
@@ -23,10 +29,51 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         index = read.schema and read.schema.indexes.get(read.accesses[0].index or "")
         # `finds_items_like` says whether such a read finds items in any test that chaos examines.
         is_always_empty = reads_range(read) and not (read.found or call.suite.finds_items_like(read))
-        if index and index.is_global and is_always_empty and written(call.usual.since(read.address)):
+        writes = [each for each in call.usual.since(read.address) if each.wrote]
+        if not (index and index.is_global and is_always_empty and writes):
+            continue
+        if not any(_has_marker(call, each, read) for each in writes):
             # The situation "made-up item" keeps this check apart from that of stale_read.py, which has the same
             # kind and site.
             yield Check(Behaviour.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
+
+
+def _has_marker(call: ExaminedCall, write: Request, read: Request) -> bool:
+    """Whether a transaction has a condition on a separate item that stands for the value which `read` has looked up.
+
+    The key of that item contains the value. Or it is a hash of the value: neither random, nor made of another argument.
+    """
+    if Trait.TRANSACTION not in row_of(write.operation).traits or read.schema is None:
+        return False
+    item = made_up_item(read)
+    values = _texts([item[name] for name in read.schema.partition_key(read.accesses[0].index) or ()])
+    arguments = _texts(call.subject.arguments)
+    for part in filter(_claims_or_limits, write.accesses):
+        attributes = attributes_of(part)
+        for id_, (row, _) in write.changes.items():
+            is_of_part = id_.table == part.table and row.key.items() <= attributes.items()
+            is_random = any(("tables", id_.table.name, name) in call.noise.values for name in row.key)
+            if is_of_part and not is_random and not covers(read, attributes):
+                key = " ".join(_texts(row.key))
+                may_be_hash = part.action is Action.PUT and not any(each in key for each in arguments)
+                if may_be_hash or any(each in key for each in values):
+                    return True
+    return False
+
+
+def _claims_or_limits(part: Access) -> bool:
+    """Whether a write needs its item to be new, or updates it under a condition on a value, as for a counter's limit."""
+    condition = str(part.members.get("ConditionExpression"))
+    is_insert = part.action is Action.PUT and part.statement is not None
+    return (
+        is_insert
+        or "attribute_not_exists" in condition
+        or (part.action is Action.UPDATE and ":" in condition)
+    )
+
+
+def _texts(value: object) -> set[str]:
+    return {each.casefold() for each in scalars(value)}
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
