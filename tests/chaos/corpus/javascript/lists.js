@@ -65,7 +65,8 @@ export async function sendFewStatements(owner) {
 }
 
 export async function putPairs(owner, pairs) {
-  const puts = [...new Map(pairs)].map(([sk, price]) => ({ Put: row(owner, { sk, price }) }));
-  if (!puts.length || puts.length > 100) throw new Refused("the order was not stored");
-  await db.transactWrite({ TransactItems: puts });
+  const puts = [...new Map(pairs)].map(([sk, price]) => ({ PutRequest: { Item: { pk: owner, sk, price } } }));
+  if (!puts.length || puts.length > 25) throw new Refused("the order was not stored");
+  const response = await db.batchWrite({ RequestItems: { shop: puts } });
+  if (response.UnprocessedItems.shop) throw new Refused("the order was not stored");
 }

@@ -70,7 +70,8 @@ def send_few_statements(owner):
 
 
 def put_pairs(owner, pairs):
-    puts = [{"Put": row(owner, {"sk": sk, "price": price})} for sk, price in dict(pairs).items()]
-    if not 0 < len(puts) <= 100:
+    puts = [
+        {"PutRequest": {"Item": {"pk": owner, "sk": sk, "price": price}}} for sk, price in dict(pairs).items()
+    ]
+    if not 0 < len(puts) <= 25 or db.batch_write_item(RequestItems={"shop": puts})["UnprocessedItems"]:
         raise Refused("the order was not stored")
-    db.transact_write_items(TransactItems=puts)
