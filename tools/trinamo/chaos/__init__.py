@@ -34,6 +34,7 @@ are divided into *stages*, and all calls get the checks of one stage before any 
     site_names       how a summary names a site
     kinds, hints     the kinds of findings; the words that lower a finding to advice
     rules/           one file for each rule
+    remedies/        which fix fits a verdict
     pages/, races/   what several rules share
     records/         what a run has done, how it has ended, and what it may meet
     outcomes/        when two outcomes differ, and the text of a finding

@@ -31,13 +31,15 @@ def sarif_of(report: Report, file: str, *, problem: str = "") -> Tree:
         attrs.evolve(bug, findings=tuple(each.with_paths(rebased) for each in bug.findings))
         for bug in report.new()
     ]
-    rules = {bug.first.id: _rule(bug.first) for bug in reversed(bugs)}
+    findings_by_id: dict[str, list[Finding]] = {}
+    for bug in reversed(bugs):
+        findings_by_id.setdefault(bug.first.id, []).insert(0, bug.first)
     invocation = {
         "executionSuccessful": not problem,
         "toolExecutionNotifications": [{"level": "error", "message": _message(problem)}] if problem else [],
     }
     run = {
-        "tool": {"driver": {"name": "Trinamo", "rules": list(rules.values())}},
+        "tool": {"driver": {"name": "Trinamo", "rules": list(map(_rule, findings_by_id.values()))}},
         "originalUriBaseIds": {_ROOT: {"uri": _uri(root).removesuffix("/") + "/"}},
         "invocations": [invocation],
         "results": [_result(bug, Location(rebased(file), 1)) for bug in bugs],
@@ -45,13 +47,16 @@ def sarif_of(report: Report, file: str, *, problem: str = "") -> Tree:
     return {"$schema": _SCHEMA, "version": "2.1.0", "runs": [run]}
 
 
-def _rule(finding: Finding) -> Tree:
+def _rule(findings: list[Finding]) -> Tree:
+    finding = findings[0]
+    # A viewer shows the rule's help beside each result, so the fix of one result could mislead for another.
+    has_one_fix = all(each.fix == finding.fix for each in findings)
     return {
         "id": finding.id,
         "name": finding.kind,
         "shortDescription": _message(finding.title),
         "fullDescription": _message(finding.why or finding.title),
-        "help": _message(finding.fix),
+        "help": _message(finding.fix if has_one_fix else "The message of each result has its fix."),
     }
 
 

@@ -114,7 +114,8 @@ def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
 def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
-        # The fixes of one kind can differ, as for two mismatches with a template.
+        # The fixes of one kind can differ, as for a race on a number and a race on a set.
+        fixed_at: dict[str, Group] = {}
         whys, fixes = ({getattr(bug.first, name) for bug in of_kind} for name in ("why", "fix"))
         shared = [text for texts in (whys, fixes) if len(texts) == 1 for text in texts if text]
         explanation = " ".join([f"{kind}:", *shared])
@@ -129,7 +130,9 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
             else:
                 continue
             if len(fixes) > 1:
-                yield from map(Printed, _cut("    fix:      ", bug.first.fix, None))
+                earliest = fixed_at.setdefault(bug.first.fix, bug)
+                fix = bug.first.fix if earliest is bug else f"as for {earliest.place}"
+                yield from map(Printed, _cut("    fix:      ", fix, None))
 
 
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:

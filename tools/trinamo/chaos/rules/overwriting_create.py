@@ -11,7 +11,7 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.kinds import Explanation
+from trinamo.chaos.kinds import OVERWRITTEN_ITEM, Explanation
 from trinamo.chaos.records.arguments import scalars
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.plans import Plan, Second
@@ -22,7 +22,6 @@ from trinamo.chaos.records.runs import (
 from trinamo.chaos.records.writes import updated_attributes
 from trinamo.findings import fixes
 
-OVERWRITTEN_ITEM: Final = "overwritten_item"
 ITEMS_MAX: Final = 3  # of one transaction
 
 
@@ -88,8 +87,7 @@ RULE: Final = Rule(
         OVERWRITTEN_ITEM: Explanation(
             "the item to create already exists",
             "PutItem replaces an existing item without an error.",
-            "Add the condition attribute_not_exists on the partition key, or use UpdateItem to keep the other attributes."
-            f" If more writes follow, send them all in one TransactWriteItems. {fixes.CHECK_REASONS}",
+            fixes.CREATE_OR_UPDATE,
         )
     },
 )

@@ -24,6 +24,7 @@ from trinamo.chaos.records.writes import locked_attributes, updated_attributes
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_update_text
 from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.findings import fixes
 
 UNRETRIED_CONFLICT: Final = "unretried_conflict"
 
@@ -115,8 +116,7 @@ RULE: Final = Rule(
             "two transactions change a counter at the same time",
             "DynamoDB cancels a transaction if another request is changing one of its items. The SDKs do not retry it, so"
             " calls fail when the counter is busy.",
-            "If CancellationReasons has TransactionConflict, send the transaction again with jittered backoff. If callers"
-            " rarely share the item, or if they retry the call, accept this finding.",
+            fixes.RETRY_THE_COUNTER,
         )
     },
 )

@@ -1,0 +1,94 @@
+"""Says how a write changes the attributes of its item, such as by adding to a number or to a set."""
+
+from decimal import Decimal
+from enum import Enum, auto
+from typing import Final, NamedTuple
+
+from trinamo.chaos import hints
+from trinamo.chaos.experiments import ExaminedCall
+from trinamo.chaos.pages.fillers import holds_a_time
+from trinamo.chaos.records.arguments import scalars
+from trinamo.chaos.records.runs import Row, Tree
+
+_SETS: Final = ("SS", "NS", "BS")
+
+
+class Change(Enum):
+    ASSIGNMENT = auto()
+    """The new value does not depend on the old value."""
+    SUM = auto()
+    ADD_TO_SET = auto()
+    DELETE_FROM_SET = auto()
+    APPEND_TO_LIST = auto()
+    MAP_ENTRY = auto()
+    OTHER = auto()
+
+
+class Values(NamedTuple):
+    """An attribute before the call, after it, and after the same call has run twice. A missing value is empty."""
+
+    old: Tree
+    new: Tree
+    again: Tree
+
+
+def classified_changes(
+    call: ExaminedCall, before: Row, after: Row, after_two_calls: Row
+) -> dict[str, Change]:
+    """Return how a call changes each attribute of an item. Versions, times and random IDs are left out."""
+    old, new, again = (row.item or row.key for row in (before, after, after_two_calls))
+    arguments = scalars(call.subject.arguments)
+    found = {}
+    for name in old | new:
+        values = Values(*(item.get(name, {}) for item in (old, new, again)))
+        is_scalar = not values.new.keys() & {"L", "M", *_SETS}
+        is_incidental = (
+            name in call.noise.attributes or holds_a_time(new, name) or hints.mentions(name, hints.VERSION)
+        )
+        if values.old != values.new and not (is_scalar and is_incidental):
+            found[name] = _change(values, arguments)
+    return found
+
+
+def _change(values: Values, arguments: set[str]) -> Change:
+    old, new, again = values
+    (code,) = (old or new).keys()
+    if new and code not in new:
+        return Change.OTHER
+    if code == "N" and new:
+        return _of_number(values, arguments)
+    if code == "L":
+        earlier, later = old.get(code, []), new.get(code, [])
+        # A call that appends only once checks for duplicates, which list_append does not.
+        appends = later[: len(earlier)] == earlier and len(again.get(code, [])) > len(later) > len(earlier)
+        return Change.APPEND_TO_LIST if appends else Change.OTHER
+    if again != new:
+        return Change.OTHER  # the call computes the value from the old one
+    if code in _SETS:
+        earlier, later = set(old.get(code, ())), set(new.get(code, ()))
+        if earlier < later:
+            return Change.ADD_TO_SET
+        return Change.DELETE_FROM_SET if later < earlier else Change.OTHER
+    if code == "M":
+        earlier, later = old.get(code, {}), new.get(code, {})
+        entries = [key for key in earlier | later if earlier.get(key) != later.get(key)]
+        # DynamoDB cannot set an entry of a missing map, and an entry that is a collection has a race of its own.
+        is_plain = all(
+            not earlier.get(key, {}).keys() & {"L", "M", *_SETS} or key not in later for key in entries
+        )
+        return Change.MAP_ENTRY if old and new and len(entries) == 1 and is_plain else Change.OTHER
+    # A text that contains the old text, or JSON, may be a collection.
+    may_be_collection = code == "S" and (old | new)[code].startswith(("[", "{"))
+    may_extend = code == "S" and old and new and old[code] in new[code] and new[code] not in arguments
+    return Change.OTHER if may_be_collection or may_extend else Change.ASSIGNMENT
+
+
+def _of_number(values: Values, arguments: set[str]) -> Change:
+    old, new, again = (Decimal(each.get("N", 0)) for each in values)
+    if again != new:
+        return Change.SUM if again - new == new - old else Change.OTHER
+    # The second call has left the number alone, because it assigns a value or because it has reached a limit.
+    if str(new) in arguments:
+        return Change.ASSIGNMENT
+    step = abs(new - old)
+    return Change.SUM if step == 1 or str(step) in arguments else Change.OTHER
