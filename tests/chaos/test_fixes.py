@@ -1,4 +1,4 @@
-"""Code that follows the `fix:` of a finding literally gets no further finding from any rule.
+"""A finding has the `fix:` that fits it. Code that follows it literally gets no further finding, and works under load.
 
 `fixes_project/` has faulty functions, each with a fixed version for every alternative that its fix offers.
 If you change the text of a fix, change those versions too.
@@ -11,18 +11,69 @@ from pathlib import Path
 import pytest
 
 from testing.chaos.chaos_runs import run
+from testing.fresh_project import pytest_run
+from trinamo.advice.findings import Rule
+from trinamo.chaos.remedies.choice import CASES
 from trinamo.chaos.rules import KINDS
+from trinamo.findings import fixes
 
 pytestmark = pytest.mark.slow
 
 PROJECT = Path(__file__).parent / "fixes_project"
 FIXED = "fixed"
+FITTING = {
+    "withdraw": fixes.NUMBER,
+    "spend": fixes.NUMBER_IN_USE,
+    "double": fixes.OPTIMISTIC_LOCK,
+    "issue_receipt": fixes.RETURN_VALUES,
+    "add_label": fixes.ADD_TO_SET,
+    "remove_label": fixes.DELETE_FROM_SET,
+    "comment": fixes.APPEND_TO_LIST,
+    "rate": fixes.MAP_ENTRY,
+    "retitle": fixes.ONLY_CHANGES,
+    "pin": fixes.STILL_EXISTS,
+    "register": fixes.CREATE,
+    "redeem": fixes.CHECK,
+    "assign": fixes.CHECK_IN_TRANSACTION,
+    "tally_under_a_lock": fixes.TAKE_LOCK,
+    "enroll": fixes.LIMITED_COUNT,
+    "book_room": fixes.VERSION_OF_RANGE,
+    "award": fixes.NUMBER,
+    "set_theme": fixes.READ_CONSISTENTLY,
+    "sign_up": fixes.UNIQUE_VALUE,
+    "invite": fixes.LIMITED_COUNT,
+    "subscribe": fixes.READ_THE_TABLE,
+    "deposit": fixes.APPLY_ONCE,
+    "view": fixes.COUNT,
+    "debit": fixes.CONDITIONAL_ONCE,
+    "admit": fixes.LIMITED_ONCE,
+    "top_up": fixes.NEW_VALUE,
+    "number_invoice": fixes.SEQUENCE,
+    "log_hours": fixes.LOCK_IN_TRANSACTION,
+    "refund": fixes.ONE_TOKEN,
+    "run_job": fixes.REQUEST_ID,
+    "count_sales": fixes.MARK_THE_RECORD,
+    "audit_sales": fixes.KEY_FROM_RECORD,
+    "found_team": fixes.ALL_OR_NOTHING,
+    "create_shop": fixes.CREATE_OR_UPDATE,
+    "create_blog": fixes.CREATE_IN_TRANSACTION,
+    "pay": fixes.RETRY_CONFLICTS,
+    "like": fixes.RETRY_THE_COUNTER,
+}
+"""The fix of each faulty function that has a race, is retried, or stops halfway."""
 
 
 @pytest.fixture(scope="module")
-def runs(tmp_path_factory):
-    """The template has roles only for the handlers, so the other functions run without it."""
+def folder(tmp_path_factory):
     folder = shutil.copytree(PROJECT, tmp_path_factory.mktemp("fixes") / "project")
+    shutil.copy(PROJECT.parents[2] / "docs/recipes/transact.py", folder)
+    shutil.copy(PROJECT.parent / "load.py", folder)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def runs(folder):
+    """The template has roles only for the handlers, so the other functions run without it."""
     selections = [("-k", "not deployed", "-o", "dynamodb_deployment=none"), ("-k", "deployed")]
     return [
         run(folder, "--trinamo", "--dynamodb-chaos", *selection, AWS_DEFAULT_REGION="us-east-1")
@@ -66,3 +117,41 @@ def test_chaos_examines_every_function(runs):
         assert result.failed <= confirmed, result.output
         assert f"chaos examined {len(result.tests)} tests" in result.output
         assert not re.search(r"^  (did not|skipped) ", result.output, re.MULTILINE), result.output
+
+
+def fixes_of(findings):
+    """Return the fix rows of findings, and the fixes that end their rows for other kinds."""
+    texts = [" ".join(finding.text.split()) for finding in findings]
+    candidates = {text for text in vars(fixes).values() if isinstance(text, str)}
+    return {
+        fix
+        for fix in candidates
+        for text in texts
+        if re.search(rf"(fix:|\.) {re.escape(fix)}($| \w+:)", text)
+    }
+
+
+def test_each_finding_has_the_fix_that_fits_it(runs):
+    printed = {test.partition("-")[2].rstrip("]"): fixes_of(runs[0].of(test)) for test in runs[0].tests}
+    assert {name: printed[name] for name, fix in FITTING.items() if fix not in printed[name]} == {}
+
+
+def test_each_case_of_a_kind_has_a_faulty_function():
+    assert {fix for cases in CASES.values() for fix in cases.values()} <= set(FITTING.values())
+
+
+def test_a_fix_has_at_most_three_sentences():
+    texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in Rule}
+    assert [text for text in texts | set(FITTING.values()) if text.count(". ") > 2] == []
+
+
+def test_eight_callers_can_use_each_fixed_function_at_once(folder, runs):
+    output = pytest_run(folder, "--trinamo", "-v", "-v", "under_load.py", AWS_DEFAULT_REGION="us-east-1")
+    assert re.search(r"(?m)^=+ \d+ passed in ", output), output
+
+    tests = [re.fullmatch(r"(\w+)\[(\w+)-?(\w*)\]", test).groups() for test in runs[0].tests]
+    only_read = {"set_theme", "subscribe"}
+    of_remedies = {name for name, _, function in tests if function in FITTING.keys() - only_read}
+    fixed = {function for name, kind, function in tests if name in of_remedies and kind == FIXED}
+    # This function only assigns a value, so it has no invariant.
+    assert fixed - set(re.findall(r"\[(\w+)\] PASSED", output)) == {"create_or_update_shop"}

@@ -42,16 +42,72 @@ def table(dynamodb_url, request):
     return db.create_table(TableName=request.node.name.replace("[", ".").rstrip("]"), **SCHEMA)
 
 
-@fixes(
-    "race",
-    races.withdraw,
-    races.withdraw_in_a_loop,
-    races.withdraw_in_an_expression,
-)
+@fixes("race", races.withdraw, races.withdraw_in_an_expression)
 def test_withdraw(table, function):
     table.put_item(Item=key("ann") | {"balance": 100})
     function(table, "ann", 30)
     assert load(table, "ann")["balance"] == 70
+
+
+@fixes("race", races.spend, races.spend_in_a_loop)
+def test_spend(table, function):
+    table.put_item(Item=key("ann") | {"balance": 100})
+    assert function(table, "ann", 30) == 70
+
+
+@fixes("race", races.double, races.double_with_a_version)
+def test_double(table, function):
+    table.put_item(Item=key("ann") | {"balance": 100, "version": 1})
+    function(table, "ann")
+    assert load(table, "ann")["balance"] == 200
+
+
+@fixes("race", races.comment, races.comment_with_list_append)
+def test_comment(table, function):
+    table.put_item(Item=key("post") | {"remarks": ["First"]})
+    function(table, "post", "Nice")
+    assert load(table, "post")["remarks"] == ["First", "Nice"]
+
+
+@fixes("race", races.pin, races.pin_if_it_exists)
+def test_pin(table, function):
+    table.put_item(Item=key("note") | {"body": "Hello"})
+    function(table, "note")
+    assert load(table, "note")["pinned"]
+    races.discard(table, "note")
+
+
+@fixes("race", races.register, races.register_with_a_request_id)
+def test_register(table, function):
+    function(table, "shop", "ann")
+    assert load(table, "shop")["owner"] == "ann"
+
+
+@fixes("race", races.redeem, races.redeem_with_a_request_id)
+def test_redeem(table, function):
+    table.put_item(Item=key("coupon"))
+    function(table, "coupon", "ann")
+    assert load(table, "coupon")["spender"] == "ann"
+
+
+@fixes("race", races.book_room, races.book_room_with_a_version)
+def test_book_room(table, function):
+    function(table, "attic", 9, 11)
+    with pytest.raises(Refused):
+        function(table, "attic", 10, 12)
+
+
+@fixes("race", races.issue_receipt, races.issue_receipt_with_gaps, races.issue_receipt_from_a_read)
+def test_issue_receipt(table, function):
+    table.put_item(Item=key("receipts") | {"latest": 4})
+    assert function(table, "ann") == 5
+
+
+@fixes("race", races.tally_under_a_lock, races.tally_under_a_real_lock)
+def test_tally(table, function):
+    table.put_item(Item=key("tally") | {"points": 3})
+    function(table, 4)
+    assert load(table, "tally")["points"] == 7
 
 
 @fixes("race", races.add_label, races.add_one_label)
@@ -75,7 +131,7 @@ def test_rate(table, function):
     assert load(table, "film")["ratings"] == {"ann": 5, "bob": 2}
 
 
-@fixes("race", races.retitle, races.retitle_with_a_version)
+@fixes("race", races.retitle, races.retitle_in_place)
 def test_retitle(table, function):
     table.put_item(Item=key("post") | {"title": "Draft", "body": "Hello", "version": 1})
     function(table, "post", "News")
@@ -106,7 +162,7 @@ def test_set_theme(table, function):
     assert function(table, "ann", "dark") == "dark"
 
 
-@fixes("stale_reads", stale_data.award, stale_data.award_if_unchanged)
+@fixes("stale_reads", stale_data.award, stale_data.award_in_an_expression)
 def test_award(table, function):
     table.put_item(Item=key("ann") | {"score": 0})
     function(table, "ann", 5)
@@ -172,6 +228,39 @@ def test_deposit(table, function):
     assert load(table, "ann")["balance"] == 30
 
 
+@fixes("lost_answer", retries.view, retries.view_in_a_transaction)
+def test_view(table, function):
+    function(table, "home")
+    assert load(table, "home")["visits"] == 1
+
+
+@fixes("lost_answer", retries.debit, retries.debit_in_a_transaction)
+def test_debit(table, function):
+    table.put_item(Item=key("ann") | {"balance": 100})
+    function(table, "ann", 30)
+    assert load(table, "ann")["balance"] == 70
+
+
+@fixes("lost_answer", retries.admit, retries.admit_in_a_transaction)
+def test_admit(table, function):
+    table.put_item(Item=key("gate") | {"guests": 4})
+    function(table, "gate")
+    assert load(table, "gate")["guests"] == 5
+
+
+@fixes("lost_answer", retries.top_up, retries.top_up_from_a_read)
+def test_top_up(table, function):
+    table.put_item(Item=key("ann") | {"balance": 100})
+    assert function(table, "ann", 30) == 130
+
+
+@fixes("lost_answer", retries.log_hours, retries.log_hours_in_a_transaction)
+def test_log_hours(table, function):
+    table.put_item(Item=key("case") | {"hours": 5, "version": 1})
+    function(table, "case", 3)
+    assert load(table, "case")["hours"] == 8
+
+
 @fixes("lost_answer", retries.number_invoice, retries.number_invoice_from_a_read)
 def test_number_invoice(table, function):
     table.put_item(Item=key("invoices") | {"latest": 4})
@@ -184,7 +273,7 @@ def test_refund(table, function):
     assert load(table, "ann")["balance"] == 30
 
 
-@fixes("lost_answer", retries.run_job, retries.run_job_after_a_transaction, retries.run_job_with_a_request_id)
+@fixes("lost_answer", retries.run_job, retries.run_job_with_a_request_id)
 def test_run_job(table, function):
     function(table, "job")
     assert load(table, "job")["outcome"] == "done"
@@ -200,7 +289,16 @@ def test_count_sales(table, function, dynamodb_cluster):
     assert load(table, "totals")["sales"] == 2
 
 
-@fixes("half_done", retries.found_team, retries.found_team_in_a_transaction, retries.found_team_or_continue)
+@fixes("duplicate_records", retries.audit_sales, retries.audit_sales_by_event_id)
+def test_audit_sales(table, function, dynamodb_cluster):
+    table.update(StreamSpecification=STREAM)
+    trigger = dynamodb_cluster.trigger(table.name, lambda event: function(table, event))
+    table.put_item(Item=key("sale", "first"))
+    trigger.caught_up()
+    assert table.scan()["Count"] == 2
+
+
+@fixes("half_done", retries.found_team, retries.found_team_in_a_transaction)
 def test_found_team(table, function):
     function(table, "red", "ann")
     assert "Item" in table.get_item(Key=key("ann", "red"))
@@ -221,6 +319,21 @@ def test_follow(table, function):
     table.put_item(Item=key("ann") | {"followers": {"eve"}})
     function(table, "ann", "bob")
     assert "bob" in str(table.scan()["Items"])
+
+
+@fixes("partial_item", items.finish, items.finish_if_it_exists)
+def test_finish(table, function):
+    table.put_item(Item=key("task") | {"title": "Shop"})
+    function(table, "task")
+    assert load(table, "task")["done"]
+    races.discard(table, "task")
+
+
+@fixes("never_expires", items.open_session, items.open_session_in_seconds)
+def test_open_session(table, function):
+    store_with_ttl(table, key("other"))
+    function(table, "token")
+    assert load(table, "token")
 
 
 def fill_cart(table):
@@ -312,10 +425,16 @@ def test_archive(table, function):
     assert load(table, "note")["archived"]
 
 
-@fixes("transaction_conflict", failures.pay, failures.pay_or_raise, failures.pay_with_retries)
+@fixes("transaction_conflict", failures.pay, failures.pay_with_retries)
 def test_pay(table, function):
     table.put_item(Item=key("ann") | {"balance": 100})
     assert function(table, "ann", "bob", 30) == "paid"
+
+
+@fixes("unretried_conflict", failures.like, failures.like_with_retries)
+def test_like(table, function):
+    function(table, "film")
+    assert load(table, "film")["likes"] == 1
 
 
 @fixes("invalid_request", failures.close, failures.close_with_a_placeholder)

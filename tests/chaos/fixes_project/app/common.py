@@ -3,7 +3,9 @@
 No function here sends a request, because the report would merge the findings of its callers.
 """
 
+import random
 import time
+import uuid
 
 import boto3
 from boto3.dynamodb.conditions import Key
@@ -51,10 +53,22 @@ def with_email(email):
     return {"IndexName": "by-email", "KeyConditionExpression": Key("email").eq(email)}
 
 
-def has_failed_condition(canceled):
-    return any(
-        reason["Code"] == "ConditionalCheckFailed" for reason in canceled.response["CancellationReasons"]
-    )
+def if_same(item):
+    """Return the condition of a put that replaces `item`."""
+    return {"ConditionExpression": "version = :seen", "ExpressionAttributeValues": {":seen": item["version"]}}
+
+
+def new_id():
+    return str(uuid.uuid4())
+
+
+def attempts():
+    """Yield for up to a minute, with jittered backoff."""
+    deadline, pause = time.monotonic() + 60, 0.05
+    while time.monotonic() < deadline:
+        yield
+        time.sleep(random.uniform(0, pause))
+        pause = min(2 * pause, 1)
 
 
 def back_off(attempt):

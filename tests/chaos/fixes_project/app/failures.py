@@ -12,6 +12,7 @@ from app.common import (
     without_retries,
 )
 from botocore.exceptions import ClientError
+from transact import transact
 
 
 def meter(table, tenant):
@@ -20,8 +21,9 @@ def meter(table, tenant):
 
 
 def meter_with_backoff(table, tenant):
+    codes = without_retries.exceptions
     for attempt in range(5):
-        with suppress(without_retries.exceptions.ProvisionedThroughputExceededException):
+        with suppress(codes.ThrottlingException, codes.ProvisionedThroughputExceededException):
             without_retries.update_item(TableName=table.name, **change(tenant, "ADD calls :one", one=1))
             return
         back_off(attempt)
@@ -64,28 +66,16 @@ def pay(table, source, target, cents):
     return "paid"
 
 
-def pay_or_raise(table, source, target, cents):
-    try:
-        db.transact_write_items(TransactItems=_transfer(table, source, target, cents))
-    except errors.TransactionCanceledException as error:
-        if any(reason["Code"] == "TransactionConflict" for reason in error.response["CancellationReasons"]):
-            raise
-        return "insufficient funds"
-    return "paid"
-
-
 def pay_with_retries(table, source, target, cents):
-    for attempt in range(5):
-        try:
-            db.transact_write_items(TransactItems=_transfer(table, source, target, cents))
-            return "paid"
-        except errors.TransactionCanceledException as error:
-            if all(
-                reason["Code"] != "TransactionConflict" for reason in error.response["CancellationReasons"]
-            ):
-                return "insufficient funds"
-        back_off(attempt)
-    raise TimeoutError
+    return "paid" if transact(db, _transfer(table, source, target, cents)) else "insufficient funds"
+
+
+def like(table, film):
+    db.transact_write_items(TransactItems=[update(table, film, "ADD likes :one", one=1)])
+
+
+def like_with_retries(table, film):
+    transact(db, [update(table, film, "ADD likes :one", one=1)])
 
 
 def close(table, ticket):

@@ -1,14 +1,9 @@
 """Writes that replace an item, or make it grow."""
 
-from app.common import (
-    IF_NEW,
-    change,
-    db,
-    errors,
-    has_failed_condition,
-    key,
-    put,
-)
+import time
+
+from app.common import IF_NEW, Refused, change, consistent, db, errors, key, new_id, put
+from transact import transact
 
 
 def create_shop(table, shop, owner):
@@ -17,10 +12,12 @@ def create_shop(table, shop, owner):
 
 
 def create_shop_if_new(table, shop, owner):
+    request_id = new_id()
     try:
-        table.put_item(Item=key(shop) | {"owner": owner}, **IF_NEW)
+        table.put_item(Item=key(shop) | {"owner": owner, "request_id": request_id}, **IF_NEW)
     except errors.ConditionalCheckFailedException:
-        return {"statusCode": 409}
+        if table.get_item(**consistent(shop)).get("Item", {}).get("request_id") != request_id:
+            return {"statusCode": 409}
     return {"statusCode": 201}
 
 
@@ -36,18 +33,8 @@ def create_blog(table, blog, owner):
 
 
 def create_blog_in_a_transaction(table, blog, owner):
-    try:
-        db.transact_write_items(
-            TransactItems=[
-                put(table, key(blog) | {"owner": owner}, **IF_NEW),
-                put(table, key(owner, blog), **IF_NEW),
-            ]
-        )
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            return {"statusCode": 409}
-        raise
-    return {"statusCode": 201}
+    writes = [put(table, key(blog) | {"owner": owner}, **IF_NEW), put(table, key(owner, blog), **IF_NEW)]
+    return {"statusCode": 201 if transact(db, writes) else 409}
 
 
 def follow(table, author, reader):
@@ -59,6 +46,28 @@ def follow_with_an_item(table, author, reader):
 
 
 def follow_up_to_a_limit(table, author, reader):
-    table.update_item(
-        **change(author, "ADD followers :new", "size(followers) < :most", new={reader}, most=1000)
-    )
+    try:
+        table.update_item(
+            **change(author, "ADD followers :new", "size(followers) < :most", new={reader}, most=1000)
+        )
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def finish(table, task):
+    table.update_item(**change(task, "SET done = :yes", yes=True))
+
+
+def finish_if_it_exists(table, task):
+    try:
+        table.update_item(**change(task, "SET done = :yes", "attribute_exists(pk)", yes=True))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def open_session(table, token):
+    table.put_item(Item=key(token) | {"expires": int(1000 * time.time()) + 3_600_000})
+
+
+def open_session_in_seconds(table, token):
+    table.put_item(Item=key(token) | {"expires": int(time.time()) + 3600})

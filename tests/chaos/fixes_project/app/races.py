@@ -1,6 +1,23 @@
 """Writes that depend on a read."""
 
-from app.common import Refused, change, consistent, db, errors, has_failed_condition, key, put, under, update
+from contextlib import suppress
+
+from app.common import (
+    IF_NEW,
+    Refused,
+    attempts,
+    change,
+    consistent,
+    db,
+    errors,
+    if_same,
+    key,
+    new_id,
+    put,
+    under,
+    update,
+)
+from transact import transact
 
 
 def withdraw(table, account, cents):
@@ -10,33 +27,45 @@ def withdraw(table, account, cents):
     table.update_item(**change(account, "SET balance = :left", left=balance - cents))
 
 
-def withdraw_in_a_loop(table, account, cents):
-    while True:
-        balance = table.get_item(**consistent(account))["Item"]["balance"]
-        if balance < cents:
-            raise Refused
-        write = update(
-            table, account, "SET balance = :left", "balance = :seen", left=balance - cents, seen=balance
-        )
-        try:
-            db.transact_write_items(TransactItems=[write])
-            return
-        except errors.TransactionCanceledException as error:
-            if not has_failed_condition(error):
-                raise
-
-
 def withdraw_in_an_expression(table, account, cents):
-    try:
-        db.transact_write_items(
-            TransactItems=[
-                update(table, account, "SET balance = balance - :cents", "balance >= :cents", cents=cents)
-            ]
+    debit = update(table, account, "SET balance = balance - :cents", "balance >= :cents", cents=cents)
+    if not transact(db, [debit]):
+        raise Refused
+
+
+def spend(table, account, cents):
+    left = table.get_item(**consistent(account))["Item"]["balance"] - cents
+    if left < 0:
+        raise Refused
+    table.update_item(**change(account, "SET balance = :left", left=left))
+    return left
+
+
+def spend_in_a_loop(table, account, cents):
+    for _ in attempts():
+        seen = table.get_item(**consistent(account))["Item"]["balance"]
+        if seen < cents:
+            raise Refused
+        debit = update(
+            table, account, "SET balance = balance - :cents", "balance = :seen", cents=cents, seen=seen
         )
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            raise Refused from None
-        raise
+        if transact(db, [debit]):
+            return seen - cents
+    raise TimeoutError
+
+
+def double(table, account):
+    balance = table.get_item(**consistent(account))["Item"]["balance"]
+    table.update_item(**change(account, "SET balance = :twice", twice=2 * balance))
+
+
+def double_with_a_version(table, account):
+    for _ in attempts():
+        item = table.get_item(**consistent(account))["Item"]
+        doubled = item | {"balance": 2 * item["balance"], "version": item["version"] + 1}
+        if transact(db, [put(table, doubled, **if_same(item))]):
+            return
+    raise TimeoutError
 
 
 def add_label(table, photo, label):
@@ -45,7 +74,11 @@ def add_label(table, photo, label):
 
 
 def add_one_label(table, photo, label):
-    table.update_item(**change(photo, "ADD labels :new", "size(labels) < :most", new={label}, most=50))
+    has_room = "attribute_not_exists(labels) OR contains(labels, :label) OR size(labels) < :most"
+    try:
+        table.update_item(**change(photo, "ADD labels :new", has_room, new={label}, label=label, most=20))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
 
 
 def remove_label(table, photo, label):
@@ -63,20 +96,83 @@ def rate(table, film, user, stars):
 
 
 def rate_with_one_key(table, film, user, stars):
-    request = change(film, "SET ratings.#user = :stars", "size(ratings) < :most", stars=stars, most=500)
-    table.update_item(**request, ExpressionAttributeNames={"#user": user})
+    has_room = "attribute_exists(ratings.#user) OR size(ratings) < :most"
+    request = change(film, "SET ratings.#user = :stars", has_room, stars=stars, most=20)
+    try:
+        table.update_item(**request, ExpressionAttributeNames={"#user": user})
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def comment(table, post, text):
+    remarks = table.get_item(**consistent(post))["Item"]["remarks"]
+    table.update_item(**change(post, "SET remarks = :remarks", remarks=[*remarks, text]))
+
+
+def comment_with_list_append(table, post, text):
+    expression = "SET remarks = list_append(remarks, :new)"
+    if not transact(db, [update(table, post, expression, "size(remarks) < :most", new=[text], most=20)]):
+        raise Refused
 
 
 def retitle(table, post, title):
     table.put_item(Item=table.get_item(**consistent(post)).get("Item") | {"title": title})
 
 
-def retitle_with_a_version(table, post, title):
-    item = table.get_item(**consistent(post)).get("Item")
-    lock = {"ConditionExpression": "version = :seen", "ExpressionAttributeValues": {":seen": item["version"]}}
-    db.transact_write_items(
-        TransactItems=[put(table, item | {"title": title, "version": item["version"] + 1}, **lock)]
-    )
+def retitle_in_place(table, post, title):
+    try:
+        table.update_item(**change(post, "SET title = :title", "attribute_exists(pk)", title=title))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def pin(table, note):
+    if "Item" not in table.get_item(**consistent(note)):
+        raise Refused
+    table.update_item(**change(note, "SET pinned = :yes", yes=True))
+
+
+def pin_if_it_exists(table, note):
+    try:
+        table.update_item(**change(note, "SET pinned = :yes", "attribute_exists(pk)", yes=True))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def discard(table, note):
+    table.delete_item(Key=key(note))
+
+
+def register(table, name, owner):
+    if "Item" in table.get_item(**consistent(name)):
+        raise Refused
+    table.put_item(Item=key(name) | {"owner": owner})
+
+
+def register_with_a_request_id(table, name, owner):
+    request_id = new_id()
+    try:
+        table.put_item(Item=key(name) | {"owner": owner, "request_id": request_id}, **IF_NEW)
+    except errors.ConditionalCheckFailedException:
+        if table.get_item(**consistent(name)).get("Item", {}).get("request_id") != request_id:
+            raise Refused from None
+
+
+def redeem(table, coupon, user):
+    if "spender" in table.get_item(**consistent(coupon))["Item"]:
+        raise Refused
+    table.update_item(**change(coupon, "SET spender = :user", user=user))
+
+
+def redeem_with_a_request_id(table, coupon, user):
+    request_id, is_unspent = new_id(), "attribute_exists(pk) AND attribute_not_exists(spender)"
+    try:
+        table.update_item(
+            **change(coupon, "SET spender = :user, request_id = :id", is_unspent, user=user, id=request_id)
+        )
+    except errors.ConditionalCheckFailedException:
+        if table.get_item(**consistent(coupon)).get("Item", {}).get("request_id") != request_id:
+            raise Refused from None
 
 
 def assign(table, ticket, agent):
@@ -89,29 +185,93 @@ def assign(table, ticket, agent):
 
 def assign_if_free(table, ticket, agent):
     claim = update(table, ticket, "SET assignee = :agent", "attribute_not_exists(assignee)", agent=agent)
-    try:
-        db.transact_write_items(TransactItems=[claim, put(table, key(agent, ticket))])
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            return False
-        raise
-    return True
+    return transact(db, [claim, put(table, key(agent, ticket))])
 
 
 def enroll(table, course, student):
-    pages = db.get_paginator("query").paginate(TableName=table.name, **under(course))
+    pages = db.get_paginator("query").paginate(TableName=table.name, Select="COUNT", **under(course))
     if sum(page["Count"] for page in pages) >= 3:
         raise Refused
     table.put_item(Item=key(course, student))
 
 
 def enroll_with_a_count(table, course, student):
-    count = update(
-        table,
-        f"count#{course}",
-        "ADD taken :one",
-        "attribute_not_exists(taken) OR taken < :most",
-        one=1,
-        most=3,
-    )
-    db.transact_write_items(TransactItems=[count, put(table, key(course, student))])
+    has_room = "attribute_not_exists(taken) OR taken < :most"
+    count = update(table, f"count#{course}", "ADD taken :one", has_room, one=1, most=3)
+    if not transact(db, [count, put(table, key(course, student))]):
+        raise Refused
+
+
+def _overlaps(pages, start, end):
+    return any(each["start"] < end and start < each["end"] for page in pages for each in page["Items"])
+
+
+def book_room(table, room, start, end):
+    if _overlaps(db.get_paginator("query").paginate(TableName=table.name, **under(room)), start, end):
+        raise Refused
+    table.put_item(Item=key(room, new_id()) | {"start": start, "end": end})
+
+
+def book_room_with_a_version(table, room, start, end):
+    for _ in attempts():
+        seen = table.get_item(**consistent(f"version#{room}")).get("Item", {}).get("version", 0)
+        if _overlaps(db.get_paginator("query").paginate(TableName=table.name, **under(room)), start, end):
+            raise Refused
+        is_unchanged = "attribute_not_exists(version) OR version = :seen"
+        version = update(
+            table, f"version#{room}", "SET version = :next", is_unchanged, next=seen + 1, seen=seen
+        )
+        if transact(db, [version, put(table, key(room, new_id()) | {"start": start, "end": end})]):
+            return
+    raise TimeoutError
+
+
+def issue_receipt(table, customer):
+    transact(db, [update(table, "receipts", "ADD latest :one", one=1)])
+    number = table.get_item(**consistent("receipts"))["Item"]["latest"]
+    table.put_item(Item=key(f"receipt#{number}") | {"customer": customer})
+    return number
+
+
+def issue_receipt_with_gaps(table, customer):
+    # chaos: accept lost_answer
+    response = table.update_item(**change("receipts", "ADD latest :one", one=1), ReturnValues="UPDATED_NEW")
+    number = response["Attributes"]["latest"]
+    table.put_item(Item=key(f"receipt#{number}") | {"customer": customer})
+    return number
+
+
+def issue_receipt_from_a_read(table, customer):
+    for _ in attempts():
+        seen = table.get_item(**consistent("receipts"))["Item"]["latest"]
+        count = update(table, "receipts", "SET latest = :next", "latest = :seen", next=seen + 1, seen=seen)
+        if transact(db, [count, put(table, key(f"receipt#{seen + 1}") | {"customer": customer})]):
+            return seen + 1
+    raise TimeoutError
+
+
+def tally_under_a_lock(table, points):
+    if "Item" in table.get_item(**consistent("lock")):
+        raise Refused
+    table.put_item(Item=key("lock"))
+    try:
+        total = table.get_item(**consistent("tally"))["Item"]["points"]
+        table.put_item(Item=key("tally") | {"points": total + points})
+    finally:
+        table.delete_item(Key=key("lock"))
+
+
+def tally_under_a_real_lock(table, points):
+    holder = new_id()
+    mine = {"ExpressionAttributeValues": {":me": holder}}
+    is_free = "attribute_not_exists(pk) OR holder = :me"
+    try:
+        table.put_item(Item=key("lock") | {"holder": holder}, ConditionExpression=is_free, **mine)
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+    try:
+        total = table.get_item(**consistent("tally"))["Item"]["points"]
+        table.put_item(Item=key("tally") | {"points": total + points})
+    finally:
+        with suppress(errors.ConditionalCheckFailedException):
+            table.delete_item(Key=key("lock"), ConditionExpression="holder = :me", **mine)

@@ -1,21 +1,25 @@
 """Writes that are repeated, or that stop halfway."""
 
-import uuid
 from contextlib import suppress
 
 from app.common import (
     IF_NEW,
+    Refused,
+    attempts,
     back_off,
     change,
     consistent,
     db,
     errors,
-    has_failed_condition,
+    if_same,
     key,
+    new_id,
     put,
     update,
+    without_retries,
 )
-from botocore.exceptions import ClientError
+from botocore.exceptions import ClientError, HTTPClientError
+from transact import transact
 
 
 def deposit(table, account, cents):
@@ -23,7 +27,78 @@ def deposit(table, account, cents):
 
 
 def deposit_in_a_transaction(table, account, cents):
-    db.transact_write_items(TransactItems=[update(table, account, "ADD balance :cents", cents=cents)])
+    transact(db, [update(table, account, "ADD balance :cents", cents=cents)])
+
+
+def view(table, page):
+    table.update_item(**change(page, "ADD visits :one", one=1))
+
+
+def view_in_a_transaction(table, page):
+    transact(db, [update(table, page, "ADD visits :one", one=1)])
+
+
+def debit(table, account, cents):
+    try:
+        table.update_item(
+            **change(account, "SET balance = balance - :cents", "balance >= :cents", cents=cents)
+        )
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def debit_in_a_transaction(table, account, cents):
+    write = update(table, account, "SET balance = balance - :cents", "balance >= :cents", cents=cents)
+    if not transact(db, [write]):
+        raise Refused
+
+
+def admit(table, gate):
+    try:
+        table.update_item(**change(gate, "ADD guests :one", "guests < :most", one=1, most=10))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
+
+
+def admit_in_a_transaction(table, gate):
+    if not transact(db, [update(table, gate, "ADD guests :one", "guests < :most", one=1, most=10)]):
+        raise Refused
+
+
+def top_up(table, account, cents):
+    response = table.update_item(
+        **change(account, "ADD balance :cents", cents=cents), ReturnValues="UPDATED_NEW"
+    )
+    return response["Attributes"]["balance"]
+
+
+def top_up_from_a_read(table, account, cents):
+    for _ in attempts():
+        seen = table.get_item(**consistent(account))["Item"]["balance"]
+        write = update(table, account, "SET balance = :new", "balance = :seen", new=seen + cents, seen=seen)
+        if transact(db, [write]):
+            return seen + cents
+    raise TimeoutError
+
+
+def log_hours(table, case, hours):
+    for _ in attempts():
+        item = table.get_item(**consistent(case))["Item"]
+        with suppress(errors.ConditionalCheckFailedException):
+            table.put_item(
+                Item=item | {"hours": item["hours"] + hours, "version": item["version"] + 1}, **if_same(item)
+            )
+            return
+    raise TimeoutError
+
+
+def log_hours_in_a_transaction(table, case, hours):
+    for _ in attempts():
+        item = table.get_item(**consistent(case))["Item"]
+        logged = item | {"hours": item["hours"] + hours, "version": item["version"] + 1}
+        if transact(db, [put(table, logged, **if_same(item))]):
+            return
+    raise TimeoutError
 
 
 def number_invoice(table, customer):
@@ -35,29 +110,31 @@ def number_invoice(table, customer):
 
 
 def number_invoice_from_a_read(table, customer):
-    latest = table.get_item(Key=key("invoices"))["Item"]["latest"]
-    count = update(table, "invoices", "SET latest = :next", "latest = :seen", next=latest + 1, seen=latest)
-    db.transact_write_items(TransactItems=[count])
-    table.put_item(Item=key(f"invoice#{latest + 1}") | {"customer": customer})
-    return latest + 1
+    for _ in attempts():
+        seen = table.get_item(**consistent("invoices"))["Item"]["latest"]
+        count = update(table, "invoices", "SET latest = :next", "latest = :seen", next=seen + 1, seen=seen)
+        if transact(db, [count, put(table, key(f"invoice#{seen + 1}") | {"customer": customer})]):
+            return seen + 1
+    raise TimeoutError
 
 
 def refund(table, account, cents):
     for attempt in range(3):
         with suppress(ClientError):
-            table.update_item(**change(account, "ADD balance :cents", cents=cents))
+            without_retries.update_item(
+                TableName=table.name, **change(account, "ADD balance :cents", cents=cents)
+            )
             return
         back_off(attempt)
     raise TimeoutError
 
 
 def refund_with_one_token(table, account, cents):
-    credit, token = update(table, account, "ADD balance :cents", cents=cents), str(uuid.uuid4())
-    for attempt in range(3):
-        with suppress(ClientError):
-            db.transact_write_items(TransactItems=[credit], ClientRequestToken=token)
+    credit, token = update(table, account, "ADD balance :cents", cents=cents), new_id()
+    for _ in attempts():
+        with suppress(ClientError, HTTPClientError):
+            without_retries.transact_write_items(TransactItems=[credit], ClientRequestToken=token)
             return
-        back_off(attempt)
     raise TimeoutError
 
 
@@ -69,18 +146,8 @@ def run_job(table, job):
     table.update_item(**change(job, "SET outcome = :done", done="done"))
 
 
-def run_job_after_a_transaction(table, job):
-    try:
-        db.transact_write_items(TransactItems=[put(table, key(job), **IF_NEW)])
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            return
-        raise
-    table.update_item(**change(job, "SET outcome = :done", done="done"))
-
-
 def run_job_with_a_request_id(table, job):
-    request_id = str(uuid.uuid4())
+    request_id = new_id()
     try:
         table.put_item(Item=key(job) | {"request_id": request_id}, **IF_NEW)
     except errors.ConditionalCheckFailedException:
@@ -101,16 +168,17 @@ def count_sales(table, event):
 
 def count_sales_with_markers(table, event):
     for event_id in _sales(event):
-        try:
-            db.transact_write_items(
-                TransactItems=[
-                    put(table, key(event_id), **IF_NEW),
-                    update(table, "totals", "ADD sales :one", one=1),
-                ]
-            )
-        except errors.TransactionCanceledException as error:
-            if not has_failed_condition(error):
-                raise
+        transact(db, [put(table, key(event_id), **IF_NEW), update(table, "totals", "ADD sales :one", one=1)])
+
+
+def audit_sales(table, event):
+    for _ in _sales(event):
+        table.put_item(Item=key("audit", new_id()))
+
+
+def audit_sales_by_event_id(table, event):
+    for event_id in _sales(event):
+        table.put_item(Item=key("audit", event_id))
 
 
 def found_team(table, team, owner):
@@ -119,15 +187,5 @@ def found_team(table, team, owner):
 
 
 def found_team_in_a_transaction(table, team, owner):
-    db.transact_write_items(
-        TransactItems=[put(table, key(team) | {"owner": owner}, **IF_NEW), put(table, key(owner, team))]
-    )
-
-
-def found_team_or_continue(table, team, owner):
-    try:
-        table.put_item(Item=key(team) | {"owner": owner}, **IF_NEW)
-    except errors.ConditionalCheckFailedException:
-        if table.get_item(**consistent(team))["Item"]["owner"] != owner:
-            raise
-    table.put_item(Item=key(owner, team))
+    if not transact(db, [put(table, key(team) | {"owner": owner}, **IF_NEW), put(table, key(owner, team))]):
+        raise Refused

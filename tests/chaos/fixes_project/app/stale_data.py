@@ -8,13 +8,12 @@ from app.common import (
     change,
     consistent,
     db,
-    errors,
-    has_failed_condition,
     key,
     put,
     update,
     with_email,
 )
+from transact import transact
 
 
 def set_theme(table, user, theme):
@@ -37,16 +36,8 @@ def award(table, player, bonus):
     table.update_item(**change(player, "SET score = :score", score=score + bonus))
 
 
-def award_if_unchanged(table, player, bonus):
-    while True:
-        score = table.get_item(**consistent(player))["Item"]["score"]
-        write = update(table, player, "SET score = :score", "score = :seen", score=score + bonus, seen=score)
-        try:
-            db.transact_write_items(TransactItems=[write])
-            return
-        except errors.TransactionCanceledException as error:
-            if not has_failed_condition(error):
-                raise
+def award_in_an_expression(table, player, bonus):
+    transact(db, [update(table, player, "SET score = score + :bonus", bonus=bonus)])
 
 
 def sign_up(table, user, email):
@@ -56,17 +47,10 @@ def sign_up(table, user, email):
 
 
 def sign_up_with_a_marker(table, user, email):
-    try:
-        db.transact_write_items(
-            TransactItems=[
-                put(table, key(f"email#{email}"), **IF_NEW),
-                put(table, key(user) | {"email": email}),
-            ]
-        )
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            raise Refused from None
-        raise
+    if not transact(
+        db, [put(table, key(f"email#{email}"), **IF_NEW), put(table, key(user) | {"email": email})]
+    ):
+        raise Refused
 
 
 def invite(table, invitation, email):
@@ -77,12 +61,8 @@ def invite(table, invitation, email):
 
 def invite_with_a_counter(table, invitation, email):
     count = update(table, email, "ADD sent :one", "attribute_not_exists(sent) OR sent < :most", one=1, most=2)
-    try:
-        db.transact_write_items(TransactItems=[count, put(table, key(invitation) | {"email": email})])
-    except errors.TransactionCanceledException as error:
-        if has_failed_condition(error):
-            raise Refused from None
-        raise
+    if not transact(db, [count, put(table, key(invitation) | {"email": email})]):
+        raise Refused
 
 
 def subscribe(table, user, email):
