@@ -114,3 +114,26 @@ def test_loans_are_counted(library: Any, dynamodb_cluster: Any) -> None:
         loans.put_item(Item={"member": member, "book": "emma"})
     trigger.caught_up()
     assert books.get_item(Key={"id": "emma"})["Item"]["times_lent"] == 2
+
+
+def test_fees_are_halved() -> None:
+    members.put_item(Item={"id": "ann", "fees": 100, "version": 1})
+    library_fixed.halve_fees("ann")
+    assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 50
+
+
+def test_a_desk_has_one_reader() -> None:
+    library_fixed.claim_desk("desk#1", "ann")
+    with pytest.raises(Refused):
+        library_fixed.claim_desk("desk#1", "bob")
+
+
+def test_a_loan_is_charged_once() -> None:
+    for _ in range(2):
+        library_fixed.charge_for_loan("ann", "emma", 100)
+    assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 100
+
+
+def test_a_member_gets_a_card() -> None:
+    library_fixed.register("ann", "1234")
+    assert members.get_item(Key={"id": "card#1234"})["Item"]["holder"] == "ann"

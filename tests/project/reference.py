@@ -19,6 +19,7 @@ from project import api_pages, fault_tools, variables
 from project.api_pages import names
 from project.public_surface import control_routes
 from trinamo.advice.findings import Rule
+from trinamo.chaos.remedies.choice import CASES
 from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import trinamo
 from trinamo.faults.verbs import EVENT_NAMES, KNOWN, NETWORK_DELAY, VERBS
@@ -56,6 +57,19 @@ EXAMPLES = {
     "transaction_conflict": "lend",
 }
 """The function of the lending library that has each kind of bug."""
+ALTERNATIVES = {
+    "race": {
+        "halve_fees": "An optimistic lock works for any change, if every writer raises the version:",
+        "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller:",
+    },
+    "lost_answer": {
+        "charge_for_loan": "On a busy item, one UpdateItem avoids conflicts. It stores the ID of each request in a bounded set:",
+    },
+    "half_done": {
+        "register": "Without a transaction, let another attempt continue. If the first write is done, it still makes the later ones:",
+    },
+}
+"""Other remedies for a kind, which are functions of the fixed library."""
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -204,13 +218,29 @@ def environment() -> Iterator[str]:
     yield names(sorted(variables.of_aws() - variables.described())) + "."
 
 
+def source_of(function: str, version: str = "fixed") -> str:
+    source = (DOCS / f"examples/library_{version}.py").read_text()
+    node = next(each for each in ast.parse(source).body if getattr(each, "name", None) == function)
+    return f"{ast.get_source_segment(source, node)}\n"
+
+
 def example(function: str) -> str:
-    versions = []
-    for version in "faulty", "fixed":
-        source = (DOCS / f"examples/library_{version}.py").read_text()
-        node = next(each for each in ast.parse(source).body if getattr(each, "name", None) == function)
-        versions.append(f"# {version}\n{ast.get_source_segment(source, node)}\n")
+    versions = [f"# {version}\n{source_of(function, version)}" for version in ("faulty", "fixed")]
     return f"<!-- example: {function} -->\n```python\n" + "\n\n".join(versions) + "```"
+
+
+def explained(kind: str) -> Iterator[str]:
+    explanation = KINDS[kind]
+    yield from (f"### {kind}", explanation.why, f"**Fix:** {explanation.fix}")
+    if explanation.for_partiql:
+        yield f"**PartiQL:** {' '.join(explanation.for_partiql)}"
+    if kind in EXAMPLES:
+        yield example(EXAMPLES[kind])
+    if cases := [(case, fix) for case, fix in CASES.get(kind, {}).items() if fix != explanation.fix]:
+        yield "A finding has the fix that fits its call:"
+        yield table(("The call", "Fix"), cases)
+    for function, introduction in ALTERNATIVES.get(kind, {}).items():
+        yield from (introduction, f"```python\n{source_of(function)}```")
 
 
 def rules() -> Iterator[str]:
@@ -227,12 +257,9 @@ def rules() -> Iterator[str]:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
-    for kind, explanation in kinds:
-        yield from (f"### {kind}", explanation.why, f"**Fix:** {explanation.fix}")
-        if explanation.for_partiql:
-            yield f"**PartiQL:** {' '.join(explanation.for_partiql)}"
-        if kind in EXAMPLES:
-            yield example(EXAMPLES[kind])
+    yield "The fixed functions retry their transactions with [a helper](../start/tutorial.md#4-fix-it), here named `transact`. It returns False if a condition fails."
+    for kind, _ in kinds:
+        yield from explained(kind)
     yield "## The adviser"
     yield "[The adviser](../bugs/adviser.md) has these rules. SARIF, baselines and JSON use the ID. Reports use the name of chaos, if there is one."
     yield table(

@@ -1,0 +1,89 @@
+"""The code on the page of rules works under load."""
+
+from importlib import import_module
+
+import pytest
+
+from chaos.load import CALLERS, CALLS, count, under_load
+from chaos.test_manual_under_load import SUPPLY, _imports_from_the_manual, read, with_tables  # noqa: F401
+
+pytestmark = [pytest.mark.slow, with_tables(members="id", books="id", loans="member")]
+
+
+@pytest.fixture
+def library(dynamodb_url):
+    return import_module("library_fixed")
+
+
+@pytest.fixture
+def run(dynamodb_faults, library):
+    return lambda call, **options: under_load(dynamodb_faults, call, rejections=library.Refused, **options)
+
+
+def winners(outcomes):
+    """Return the number of the one caller in each round that was not rejected."""
+    numbers = [number for number, outcome in enumerate(outcomes) if outcome is None]
+    assert [number // CALLERS for number in numbers] == list(range(CALLS // CALLERS))
+    return numbers
+
+
+@pytest.mark.parametrize("takes_a_loan", [False, True])
+def test_each_copy_is_taken_once(library, run, takes_a_loan):
+    library.books.put_item(Item={"id": "emma", "copies": SUPPLY})
+    outcomes = run(
+        lambda number: (
+            library.lend("emma", f"user{number}", "03-01") if takes_a_loan else library.reserve("emma")
+        )
+    )
+    assert count(outcomes, library.Refused) == CALLS - SUPPLY
+    assert read("books", id="emma")["copies"] == 0
+    assert library.loans.scan()["Count"] == SUPPLY * takes_a_loan
+
+
+def test_an_address_gets_one_member(library, run):
+    outcomes = run(lambda number: library.join(f"user{number}", f"address{number // CALLERS}"))
+    members = {item["id"] for item in library.members.scan()["Items"] if "email" in item}
+    assert members == {f"user{number}" for number in winners(outcomes)}
+
+
+def test_each_fee_is_charged_once(library, run):
+    run(lambda _: library.charge("ann", 10))
+    assert read("members", id="ann")["fees"] == 10 * CALLS
+
+
+def test_each_loan_is_charged_once(library, run):
+    outcomes = run(
+        lambda number: library.charge_for_loan("ann", f"loan{number // 2}", 10), operation="UpdateItem"
+    )
+    assert outcomes == [None] * CALLS
+    assert read("members", id="ann")["fees"] == 10 * CALLS // 2
+
+
+def test_each_record_is_counted_once(library, run):
+    record = {"eventName": "INSERT", "dynamodb": {"Keys": {"book": {"S": "emma"}}}}
+    run(lambda number: library.count_loans({"Records": [record | {"eventID": number // 2}]}))
+    assert read("books", id="emma")["times_lent"] == CALLS // 2
+
+
+def test_each_call_halves_the_fees(library, run):
+    library.members.put_item(Item={"id": "ann", "fees": 3 * 2**CALLS, "version": 0})
+    run(lambda _: library.halve_fees("ann"))
+    assert read("members", id="ann")["fees"] == 3
+
+
+def test_a_desk_gets_one_reader(library, run):
+    outcomes = run(
+        lambda number: library.claim_desk(f"desk{number // CALLERS}", f"user{number}"),
+        operation="PutItem",
+        verbs=("throttle", "lost_answer"),
+    )
+    for number in winners(outcomes):
+        assert read("books", id=f"desk{number // CALLERS}")["reader"] == f"user{number}"
+
+
+def test_a_member_gets_one_card(library, run):
+    outcomes = run(
+        lambda number: library.register(f"user{number // CALLERS}", str(number)), operation="PutItem"
+    )
+    cards = {item["id"] for item in library.members.scan()["Items"] if "holder" in item}
+    assert cards == {f"card#{number}" for number in winners(outcomes)}
