@@ -53,7 +53,7 @@ def _has_marker(call: ExaminedCall, write: Request, read: Request) -> bool:
         for id_, (row, _) in write.changes.items():
             is_of_part = id_.table == part.table and row.key.items() <= attributes.items()
             is_random = any(("tables", id_.table.name, name) in call.noise.values for name in row.key)
-            if is_of_part and not is_random and not covers(read, attributes):
+            if is_of_part and not is_random and not covers(read, dict(attributes)):
                 key = " ".join(_texts(row.key))
                 may_be_hash = part.action is Action.PUT and not any(each in key for each in arguments)
                 if may_be_hash or any(each in key for each in values):
