@@ -230,7 +230,7 @@ def test_a_mistake_in_the_mark_is_refused_with_a_hint(tmp_path: Path) -> None:
         "tables={'TableName': 'orders'}": "must be a list: tables=[ORDERS]",
         "tables=['none.yaml']": "none.yaml: No such file or directory",
         "mode='realstic'": "mode of the dynamodb marker must be settled or realistic, not 'realstic'",
-        "table=[]": "takes the keywords tables, parameters, mode, throttling, partition_limit, regions, nodes, partitions and types, not table",
+        "table=[]": "takes the keywords tables, parameters, mode, throttling, partition_limit, regions, nodes, partitions, types and transaction_conflicts, not table",
         "nodes=1": "must be 3, not 1; for one node, set dynamodb_nodes = 1",
         "[]": "takes the keywords tables, parameters, mode",
     }
