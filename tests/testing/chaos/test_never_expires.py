@@ -48,3 +48,11 @@ def test_both_flags_give_the_advice_once(folder):
     assert result.output.count("is in milliseconds") == 1
     assert "2 times" not in result.output
     assert not result.failed
+
+
+def test_a_baseline_of_the_adviser_hides_the_advice_of_chaos(folder):
+    baseline = "--dynamodb-baseline=known.json"
+    run(folder, "--dynamodb-advice", baseline, "--dynamodb-update-baseline")
+    result = run(folder, "--dynamodb-chaos", baseline)
+    assert not result.findings
+    assert "the baseline hides 1 finding" in result.output
