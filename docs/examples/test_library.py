@@ -117,7 +117,7 @@ def test_loans_are_counted(library: Any, dynamodb_cluster: Any) -> None:
 
 
 def test_fees_are_halved() -> None:
-    members.put_item(Item={"id": "ann", "fees": 100, "version": 1})
+    members.put_item(Item={"id": "ann", "fees": 100})
     library_fixed.halve_fees("ann")
     assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 50
 

@@ -66,7 +66,7 @@ def test_each_record_is_counted_once(library, run):
 
 
 def test_each_call_halves_the_fees(library, run):
-    library.members.put_item(Item={"id": "ann", "fees": 3 * 2**CALLS, "version": 0})
+    library.members.put_item(Item={"id": "ann", "fees": 3 * 2**CALLS})
     run(lambda _: library.halve_fees("ann"))
     assert read("members", id="ann")["fees"] == 3
 

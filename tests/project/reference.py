@@ -59,7 +59,7 @@ EXAMPLES = {
 """The function of the lending library that has each kind of bug."""
 ALTERNATIVES = {
     "race": {
-        "halve_fees": "An optimistic lock works for any change, if every writer raises the version:",
+        "halve_fees": "An optimistic lock works for any change. To put a whole item, check a version that every writer raises. Here `attempts` yields with jittered backoff:",
         "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller:",
     },
     "lost_answer": {
