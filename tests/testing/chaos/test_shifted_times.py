@@ -100,6 +100,10 @@ def test_fill_much_later():
 def test_upsert():
     app.upsert("e", "2030-01-03T10:00:00Z")
 
+def test_upsert_twice():
+    app.upsert("l", clock.now())
+    app.upsert("l", clock.now())
+
 def test_slide():
     app.rows.put_item(Item={"id": "f"})
     app.slide("f", clock.now())
@@ -134,7 +138,14 @@ def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_
     [renewal] = stale.of("test_renew")
     assert "a write that its check should have prevented" in renewal.text
     races = run(tmp_path, "--dynamodb-chaos-only=race", "-k", "upsert or slide or newest or bytes", STEP=step)
-    assert levels(races) == {"test_slide": False, "test_keep_the_newest": True, "test_count_bytes": True}
+    # The second upsert writes `created` back, which is advice for another reason.
+    assert levels(races) == {
+        "test_upsert": False,
+        "test_upsert_twice": False,
+        "test_slide": False,
+        "test_keep_the_newest": True,
+        "test_count_bytes": True,
+    }
 
 
 def levels(result):

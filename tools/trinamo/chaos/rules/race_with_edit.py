@@ -14,7 +14,7 @@ import attrs
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.pages.fillers import varied
+from trinamo.chaos.pages.fillers import holds_a_time, varied
 from trinamo.chaos.races.locks import Locking, locking_of, may_compare_a_version
 from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.races.soft_deletes import marks_as_deleted
@@ -85,7 +85,10 @@ def _written_back(call: ExaminedCall, rival: Rival, write: Request, edits: Tree)
     """
     verdicts = []
     for name, value in islice(edits.items(), ATTRIBUTES_MAX):
-        verdicts.append((yield from _lost(call, rival, name, value)))
+        verdict = yield from _lost(call, rival, name, value)
+        # A time that the call sets anew is unchanged only if no second has passed since the last write.
+        if verdict or not holds_a_time(edits, name):
+            verdicts.append(verdict)
     lost = [each for each in verdicts if each]
     # A call that writes back what it has read loses most edits. So there is no verdict if at least half of them survive.
     if len(lost) * 2 <= len(verdicts):
