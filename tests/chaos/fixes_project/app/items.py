@@ -48,7 +48,13 @@ def follow_with_an_item(table, author, reader):
 def follow_up_to_a_limit(table, author, reader):
     try:
         table.update_item(
-            **change(author, "ADD followers :new", "size(followers) < :most", new={reader}, most=1000)
+            **change(
+                author,
+                "ADD followers :new",
+                "attribute_not_exists(followers) OR size(followers) < :most",
+                new={reader},
+                most=1000,
+            )
         )
     except errors.ConditionalCheckFailedException:
         raise Refused from None

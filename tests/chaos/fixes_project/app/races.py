@@ -110,8 +110,9 @@ def comment(table, post, text):
 
 
 def comment_with_list_append(table, post, text):
-    expression = "SET remarks = list_append(remarks, :new)"
-    if not transact(db, [update(table, post, expression, "size(remarks) < :most", new=[text], most=20)]):
+    expression = "SET remarks = list_append(if_not_exists(remarks, :none), :new)"
+    has_room = "attribute_not_exists(remarks) OR size(remarks) < :most"
+    if not transact(db, [update(table, post, expression, has_room, new=[text], none=[], most=20)]):
         raise Refused
 
 
