@@ -59,6 +59,30 @@ def inside_a_lock_that_works(key):
     table.delete_item(Key={"id": "floor"})
 
 
+def before_a_lock_that_works(key):
+    if _get(key):
+        raise Occupied
+    table.put_item(Item={"id": key})
+    table.put_item(Item={"id": "floor"}, ConditionExpression="attribute_not_exists(id)")
+    table.delete_item(Key={"id": "floor"})
+    table.delete_item(Key={"id": key})
+
+
+def with_a_careful_release(key):
+    if _get(key):
+        raise Occupied
+    table.put_item(Item={"id": key, "guest": "ann"})
+    table.delete_item(Key={"id": key}, ConditionExpression="attribute_exists(guest)")
+
+
+def after_reading_pages(key):
+    start = {}
+    while cursor := table.scan(Limit=1, ConsistentRead=True, **start).get("LastEvaluatedKey"):
+        start = {"ExclusiveStartKey": cursor}
+    table.put_item(Item={"id": key})
+    table.delete_item(Key={"id": key})
+
+
 def with_a_random_key(key):
     if _get(key := key + uuid4().hex):
         raise Occupied
@@ -73,12 +97,16 @@ import app, tables
 pytestmark = pytest.mark.dynamodb(tables=[tables.table("rooms")])
 
 
+def test_before_a_lock_that_works():
+    app.before_a_lock_that_works("attic")
+
+
 def test_in_a_block():
     with app.in_a_block("attic"):
         assert app.table.scan()["Count"] == 1
 """
-BROKEN = ["in_a_transaction", "until_it_expires"]
-CORRECT = ["inside_a_lock_that_works", "with_a_random_key"]
+BROKEN = ["in_a_transaction", "until_it_expires", "with_a_careful_release"]
+CORRECT = ["inside_a_lock_that_works", "with_a_random_key", "after_reading_pages"]
 
 
 @pytest.fixture(scope="module")
@@ -103,3 +131,7 @@ def test_an_item_that_two_callers_cannot_take_gets_no_finding(rooms, name):
     assert f"test_{name}" in rooms.tests
     assert not rooms.of(f"test_{name}"), rooms.output
     assert f"test_{name}" not in rooms.failed
+
+
+def test_a_flag_in_front_of_a_conditional_write_gets_only_advice(rooms):
+    assert [each.confirmed for each in rooms.of("test_before_a_lock_that_works")] == [False], rooms.output
