@@ -49,6 +49,7 @@ FITTING = {
     "admit": fixes.LIMITED_ONCE,
     "top_up": fixes.NEW_VALUE,
     "number_invoice": fixes.SEQUENCE,
+    "draw_ticket": fixes.RETURN_VALUES,
     "log_hours": fixes.LOCK_IN_TRANSACTION,
     "refund": fixes.ONE_TOKEN,
     "run_job": fixes.REQUEST_ID,

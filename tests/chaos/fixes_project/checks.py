@@ -267,6 +267,11 @@ def test_number_invoice(table, function):
     assert function(table, "ann") == 5
 
 
+@fixes("lost_answer", retries.draw_ticket, retries.draw_ticket_with_gaps)
+def test_draw_ticket(table, function):
+    assert function(table) == 1
+
+
 @fixes("lost_answer", retries.refund, retries.refund_with_one_token)
 def test_refund(table, function):
     function(table, "ann", 30)

@@ -121,6 +121,11 @@ def test_a_sequence_has_no_duplicates(table, run):
     assert table.scan()["Count"] == CALLS + 1
 
 
+@each_of(retries.draw_ticket_with_gaps)
+def test_each_ticket_has_its_own_number(run):
+    assert len(set(run(lambda _: (), "UpdateItem"))) == CALLS
+
+
 @each_of(races.double_with_a_version)
 def test_each_call_doubles_once(table, run):
     table.put_item(Item=key("ann") | {"balance": 1, "version": 0})

@@ -118,6 +118,17 @@ def number_invoice_from_a_read(table, customer):
     raise TimeoutError
 
 
+def draw_ticket(table):
+    table.update_item(**change("tickets", "ADD latest :one", one=1))
+    return table.get_item(**consistent("tickets"))["Item"]["latest"]
+
+
+def draw_ticket_with_gaps(table):
+    # chaos: accept lost_answer
+    response = table.update_item(**change("tickets", "ADD latest :one", one=1), ReturnValues="UPDATED_NEW")
+    return response["Attributes"]["latest"]
+
+
 def refund(table, account, cents):
     for attempt in range(3):
         with suppress(ClientError):

@@ -26,6 +26,10 @@ def for_lost_answer(call: ExaminedCall, verdict: Verdict) -> str:
     )
     if has_read and locked_attributes(write) and is_sent_again:
         return fixes.LOCK_IN_TRANSACTION
+    # A transaction alone would leave the race between the write and the read of its result.
+    is_read_back = any(each.is_read and each.items & write.items for each in usual.since(write.address))
+    if is_counted and is_read_back and _steps(write):
+        return fixes.RETURN_VALUES if _only_adds_one(write) else fixes.NEW_VALUE
     if is_counted and (write.response.get("Attributes") or write.response.get("Items")) and _steps(write):
         return fixes.SEQUENCE if _only_adds_one(write) else fixes.NEW_VALUE
     if _is_retried_by_the_code(verdict) and is_sent_again:
