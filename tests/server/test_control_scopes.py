@@ -98,6 +98,7 @@ ROUTES = {
     "POST sandboxes": Entry(WHOLE, "sandboxes"),
     "GET sandboxes": Entry(WHOLE, "sandboxes"),
     "GET sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
+    "GET sandboxes/{id}/tables": Entry(WHOLE, "sandboxes/1/tables", status=404),
     "POST sandboxes/{id}/checkpoint": Entry(WHOLE, "sandboxes/1/checkpoint", status=404),
     "POST sandboxes/{id}/reset": Entry(WHOLE, "sandboxes/1/reset", status=404),
     "POST sandboxes/{id}/triggers": Entry(WHOLE, "sandboxes/1/triggers", status=404),

@@ -34,6 +34,7 @@ from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layer, Layers, Place
 from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.sandboxes.generation import Generation
+from trinamo.server.sandboxes.known_tables import DeletedTables
 from trinamo.server.sandboxes.running_triggers import RunningTriggers
 from trinamo.server.sandboxes.sandbox import Purpose, Sandbox, SandboxSpec
 from trinamo.server.sandboxes.template_arns import TemplateArns
@@ -93,6 +94,7 @@ class LocalSandboxes:
             "list": self._list,
             "hold": self._hold,
             "report": self._report,
+            "deleted tables": self._deleted_tables,
             "release": self._release,
             "remove": self._remove,
             "observe": self._observe,
@@ -224,7 +226,7 @@ class LocalSandboxes:
         """End a hold, and apply `changes` to the sandbox's spec. This is also how all processes learn of a changed spec.
 
         A change with the value None is ignored. A new `generation` replaces what the sandbox remembers, and `is_reset`
-        also restarts its count of requests and its adviser.
+        also restarts its count of requests, its adviser and its list of deleted tables.
         """
         if (sandbox := self.by_id.get(id_)) is None:
             return
@@ -234,7 +236,12 @@ class LocalSandboxes:
             sandbox.generation = Generation(sandbox.spec.generation)
         if is_reset:
             sandbox.requests, sandbox.watcher = 0, self._watcher(sandbox.spec)
+            sandbox.deleted_tables = DeletedTables()
         sandbox.release()
+
+    async def _deleted_tables(self, id_: str) -> Tree | None:
+        sandbox = self.by_id.get(id_)
+        return None if sandbox is None else sandbox.deleted_tables.show()
 
     async def _report(self, id_: str, is_final: bool) -> Tree | None:
         """Return this process's part of a sandbox's report."""

@@ -58,6 +58,9 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
     async def report(request: ControlRequest) -> Tree:
         return await sandboxes.report(request.path["id"])
 
+    async def known_tables(request: ControlRequest) -> Tree:
+        return await sandboxes.known_tables(request.path["id"])
+
     async def delete(request: ControlRequest) -> Tree:
         body = _checked("the deletion of a sandbox", request, "outcome", "test")
         return await sandboxes.delete(request.path["id"], **body)
@@ -114,6 +117,14 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
             scope,
             respond=found,
             summary="Returns a sandbox's report.",
+        ),
+        Route(
+            "GET",
+            "sandboxes/{id}/tables",
+            _empty_if_missing(known_tables),
+            scope,
+            respond=found,
+            summary="Lists the tables that a sandbox has had since its last reset.",
         ),
         Route(
             "DELETE",

@@ -26,6 +26,7 @@ from trinamo.server.checkpoints.contents import Contents
 from trinamo.server.control.open_requests import DRAIN_S, OpenRequests, is_write
 from trinamo.server.sandboxes.first_use import named_by, needed_by, with_pending
 from trinamo.server.sandboxes.generation import Generation
+from trinamo.server.sandboxes.known_tables import DeletedTables
 from trinamo.server.sandboxes.running_triggers import RunningTriggers
 from trinamo.server.sandboxes.template_arns import TemplateArns
 from trinamo.world import Clock
@@ -85,6 +86,7 @@ class Sandbox:
         self.spec = spec
         self.watcher = watcher
         self.requests = 0
+        self.deleted_tables = DeletedTables()
         self.contents = contents
         self.generation = Generation(spec.generation)
         self.checkpoints_of = 0
@@ -155,6 +157,8 @@ class Sandbox:
             generation.end(ticket, is_known=is_known)
             # A trigger that polls its stream must not keep the sandbox alive.
             self._notify(is_use=not request.background)
+        if request.operation == "DeleteTable" and isinstance(answer, bytes):
+            self.deleted_tables.add(named_by(request))
         return with_pending(request, answer, unlisted) if unlisted and isinstance(answer, bytes) else answer
 
     def begin_fast(self, request: ApiRequest, table: str, done: Done) -> Done | None:

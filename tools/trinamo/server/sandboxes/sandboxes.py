@@ -30,9 +30,11 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
 from trinamo.server.checkpoints.saved import Checkpoint
 from trinamo.server.checkpoints.seeds import Seeds
+from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.majority import majority_node
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.copies import needed_tables
+from trinamo.server.sandboxes.known_tables import known_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
@@ -212,6 +214,22 @@ class Sandboxes:
             for callback in self.on_report:
                 callback(report)
         return report
+
+    async def known_tables(self, id_: str) -> Tree:
+        """Return the `tables` that a sandbox has had since its last reset, and those of them that have had `streams`."""
+        self._find(id_)
+        # Only this process's own view is read, so that a test's faults and crashes cannot delay its end.
+        records = live_node(self._cluster).view.owned_by(id_)
+        # A deleted table is retired, and keeps its streams.
+        created = [
+            (each.spec.name, bool(each.streams)) for each in records if each.is_visible or each.is_retired
+        ]
+        initial = [
+            (each.name, bool(each.creation.get("StreamSpecification", {}).get("StreamEnabled")))
+            for each in self._initial_tables
+        ]
+        deleted = list(filter(None, await self._everywhere("deleted tables", id_=id_)))
+        return known_tables([*created, *initial], deleted)
 
     async def checkpoint(self, id_: str) -> int:
         """Keep the present tables for later resets, and return the number of this checkpoint."""
