@@ -52,10 +52,13 @@ class Blocking(SystemEnvironment, Scheduler):
         time.sleep(seconds)  # noqa: ASYNC251 - there is no other task
 
     async def connect(self, host: str, port: int, tls: bool = False) -> ByteStream:
-        connection = socket.create_connection((host, port), self.seconds_left())
+        connection = self.open_socket(host, port, tls)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         stream = _SocketStream(connection, self)
         return await self.start_tls(stream, host, self._tls_context()) if tls else stream
+
+    def open_socket(self, host: str, port: int, tls: bool) -> socket.socket:
+        return socket.create_connection((host, port), self.seconds_left())
 
     @contextmanager
     def limit(self, seconds: float) -> Iterator[None]:
