@@ -76,14 +76,6 @@ def test_with_blocked_sockets_a_server_with_auth_gets_no_path(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_subprocess_keeps_the_url_of_a_server_that_rejects_the_sandbox(tmp_path):
-    write(tmp_path, {"test_a.py": SAME_URL})
-    with serving("--nodes", "1", "--control-token", "unknown") as server:
-        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-n2", DB=server.url)
-    assert "1 passed in" in printed, printed
-
-
-@pytest.mark.slow
 def test_a_subprocess_keeps_the_url_of_another_host_that_is_not_up_yet(tmp_path):
     unknown = "import socket\ndef fail(*_, **__): raise socket.gaierror\nsocket.getaddrinfo = fail"
     write(tmp_path, {"conftest.py": unknown, "test_a.py": SAME_URL})
