@@ -27,6 +27,7 @@ to `workeroutput` in `pytest_sessionfinish`, and merge them in `pytest_testnoded
 
     detection, imports, marks, other_plugins        find out whether a project or a test uses Trinamo
     settings, repeated                              read the settings and options
+    table_variables                                 `dynamodb_variables`
     run, fault_seeds, freezing                      give each test the cluster and its seeds; speed up garbage collection
     remote, compare                                 `--dynamodb-upstream` and `--dynamodb-compare`
     advice, sandbox_advice, findings                `--dynamodb-advice`, and the report of both finders
