@@ -1,9 +1,12 @@
 """Injected faults of requests, applied to the JSON on its way to another engine (`trinamo.gateway.request_faults`)."""
 
+import orjson
+
 from trinamo.faults import Faults
 from trinamo.faults.fault import note_changed_read
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.request_faults import BillingOf, Effects, choose_effects, perform_with_effects
+from trinamo.gateway.stream_pages import StreamPage
 from trinamo.model.values.sizes import item_size
 from trinamo.server.layers.effects import canceled, limited, perform_in_part
 from trinamo.server.upstream.answers import Send, tree_of
@@ -38,12 +41,28 @@ async def _send(request: ApiRequest, effects: Effects, send: Send) -> bytes:
         return await perform_in_part(
             request, lambda table, at: at in effects.unprocessed.get(name_of(table), ()), send_part
         )
+    if effects.stream_page is not None and operation == "GetRecords":
+        return await _get_fewer_records(parameters, effects.stream_page, send)
     if effects.page_items is not None:
         return await send(operation, limited(parameters, effects.page_items))
     answer = await send(operation, parameters)
     if effects.page_bytes is not None and (count := _count_within(tree_of(answer), effects.page_bytes)):
         return await send(operation, limited(parameters, count))
     return answer
+
+
+async def _get_fewer_records(parameters: Tree, page: StreamPage, send: Send) -> bytes:
+    """Only the engine can make an iterator within a page, so a page that is too long is read again."""
+    answer = await send("GetRecords", dict(parameters))
+    records = tree_of(answer).get("Records") or ()
+    count = page.take(
+        each.get("dynamodb", {}).get("SizeBytes") or len(orjson.dumps(each)) for each in records
+    )
+    if not page.is_shortened:
+        return answer
+    if count:
+        return await send("GetRecords", limited(parameters, count))
+    return orjson.dumps({"Records": [], "NextShardIterator": parameters["ShardIterator"]})
 
 
 def _count_within(page: Tree, size_max: int) -> int | None:
