@@ -5,9 +5,11 @@
 2. If a load is rejected, its new table is removed. No client has seen the table, and the correction may change any part of it.
 3. Before clients can use an unfinished table, its keys are recorded. So its completion brings back no item that they delete.
 4. The catalog decides which tables exist. The record of a table that was deleted, or removed by a reset, is dropped.
+5. If a load is completed with other seeds, no item is removed, since a client may have written it. Each start says so, until a reset.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
+from typing import Final
 
 import attrs
 
@@ -20,6 +22,8 @@ from trinamo.server.init.origins import Origin, Shape
 from trinamo.server.init.project_file import Load, ProjectFile, RecordedTable
 from trinamo.server.init.remainder import can_complete, remainder, stored_keys
 from trinamo.server.init.tables import InitialTable, Request, tell
+
+_MIXED: Final = "mixed"  # replaces the digest of the seeds, if a table has parts of several versions
 
 
 @attrs.define(eq=False)
@@ -146,10 +150,33 @@ class ProjectLoad:
         recorded, seeds = self.file.tables[address], digest_of_seeds(table)
         if recorded.seeds is None:
             self.file.tables[address] = attrs.evolve(recorded, seeds=seeds)
+        elif table.items and recorded.seeds == _MIXED:
+            self._tell_of_mixed_seeds(address, table)
         elif table.items and recorded.seeds != seeds:
-            step = reset_advice(self.url, "loads them") + ". If the server is in a container, run it there."
-            line = f"the seeds of {self._title(address)} have changed since it was created: {step}"
-            tell([line], table.no_echo)
+            line = f"the seeds of {self._title(address)} have changed since it was created"
+            self._advise_reset(line, "loads them", table)
+
+    async def _check_seeds_of_completion(self, address: TableAddress, table: InitialTable) -> None:
+        """Record the seeds that the table will have. An empty table gets nothing but the present ones."""
+        recorded, seeds = self.file.tables[address], digest_of_seeds(table)
+        if recorded.seeds not in (None, seeds):
+            request = {"TableName": address.name, "ConsistentRead": True, "Limit": 1}
+            if (await self._loader_of(address).ask("Scan", request))["Items"]:
+                seeds = _MIXED
+                self._tell_of_mixed_seeds(address, table)
+        self.file.tables[address] = attrs.evolve(recorded, seeds=seeds)
+        self.file.write()
+
+    def _tell_of_mixed_seeds(self, address: TableAddress, table: InitialTable) -> None:
+        line = (
+            f"the seeds of {self._title(address)} have changed since its load was interrupted, "
+            "and it keeps the items that it had by then"
+        )
+        self._advise_reset(line, "loads only the present seeds", table)
+
+    def _advise_reset(self, reason: str, purpose: str, table: InitialTable) -> None:
+        step = reset_advice(self.url, purpose) + ". If the server is in a container, run it there."
+        tell([f"{reason}: {step}"], table.no_echo)
 
     async def _create(self, loader: InitialLoader, table: InitialTable) -> Outcome:
         address = self._address(loader, table)
@@ -166,6 +193,7 @@ class ProjectLoad:
         recorded = self.file.tables[address] = attrs.evolve(self.file.tables[address], load=Load.BEGUN)
         self.file.write()
         await loader.wait_until_active(table)
+        await self._check_seeds_of_completion(address, table)
         rest = await remainder(loader, table, recorded, self.now())
         await loader.complete(table, rest)
         await self._finish(address)
