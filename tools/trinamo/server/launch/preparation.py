@@ -66,21 +66,22 @@ def notes_on_edits(cluster: Cluster) -> list[str]:
 
 
 def _notes_on_functions(cluster: Cluster, loader: InitialLoader, tables: Sequence[InitialTable]) -> list[str]:
-    """Return a line for each table whose seeds a function will get. A total that is also seeded would count them twice."""
+    """Return a line for each function that will get the seeds of a table. A total that is also seeded would count them twice."""
     if cluster.config.upstream is not None:  # only the load finds out which tables are new
         return []
-    watched = {spec.table for spec in cluster.config.triggers if spec.mapping.enabled}
     stored, locate = cluster.stored_tables(), cluster.node_config.namespace.locate
     names = dict.fromkeys(
         table.name
         for there, table in loader.places(tables)
-        if table.items and table.name in watched
+        if table.items
         if locate(TableAddress(there.account, there.region, table.name)) not in stored
     )
-    return [
-        f"the functions on the stream of table {name} get its seeds too, so do not seed what they compute from them"
-        for name in names
-    ]
+    lines = (
+        f"{spec.function_name} also receives the seed items of table {spec.table}, so leave its totals out of the seed"
+        for spec in cluster.config.triggers
+        if spec.mapping.enabled and spec.table in names
+    )
+    return list(dict.fromkeys(lines))
 
 
 async def _sync_logs(cluster: Cluster) -> None:
