@@ -1,6 +1,6 @@
 """What one process does between the start of its cluster and the ready line: initial tables, and notes about the directory."""
 
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -15,14 +15,28 @@ from trinamo.server.init.edits import edited_files
 from trinamo.server.init.loader import ELECTION_RETRIES, InitialLoader
 from trinamo.server.init.memory import check_memory
 from trinamo.server.init.tables import InitialTable, no_echo_of, tell
+from trinamo.server.launch.seeded_indexes import wait_for_seeded_indexes
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
 from trinamo.world import Durability
 
 
-async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) -> None:
-    """Load the tables, and write to stderr what the user must know. Raises `ValueError` with one line."""
-    config, loader = cluster.config, _loader(cluster, url)
+async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) -> list[str]:
+    """Load the tables, and write to stderr what the user must know. Raises `ValueError` with one line.
+
+    Returns the lines that the caller of a reset must get too.
+    """
+    seeded: list[TableAddress] = []
+    await _load(cluster, _loader(cluster, url, seeded.append), tables, url)
+    if not seeded or cluster.config.upstream is not None:
+        return []
+    notes = await wait_for_seeded_indexes(cluster, [*map(cluster.node_config.namespace.locate, seeded)])
+    tell(notes, no_echo_of(tables))
+    return notes
+
+
+async def _load(cluster: Cluster, loader: InitialLoader, tables: Sequence[InitialTable], url: str) -> None:
+    config = cluster.config
     tables = needed_tables(tables, cluster.aliases.declared)
     tell(cluster.wall_clock.notes(url), no_echo=())
     notes = _notes_on_functions(cluster, loader, tables)
@@ -100,7 +114,7 @@ async def _discard(cluster: Cluster, address: TableAddress) -> None:
         await live_node(cluster).catalog.reset(lambda table: table.address == address and not table.peers)
 
 
-def _loader(cluster: Cluster, url: str) -> InitialLoader:
+def _loader(cluster: Cluster, url: str, on_seeded: Callable[[TableAddress], None]) -> InitialLoader:
     async def review(loader: InitialLoader, table: InitialTable) -> str | None:
         from trinamo.server.init.review import Review  # most starts find no table
 
@@ -126,4 +140,5 @@ def _loader(cluster: Cluster, url: str) -> InitialLoader:
         review=review,
         now=cluster.wall_clock.now,
         shares_syncs=config.durability is Durability.FSYNC,
+        on_seeded=on_seeded,
     )
