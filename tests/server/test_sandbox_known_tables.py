@@ -17,7 +17,7 @@ async def test_pending_created_and_deleted_tables_are_known_until_the_reset(auto
     async with sandbox() as box:
         at_first = await known(box)
         assert {"plain", "streamed"} <= set(at_first["tables"])
-        assert "streamed" in at_first["streams"] and "plain" not in at_first["streams"]
+        assert {"plain", "streamed"} & set(at_first["streams"]) == {"streamed"}
         for name, more in {"kept": {}, "kept-stream": STREAM, "gone": {}, "gone-stream": STREAM}.items():
             await box.CreateTable(**declared(name) | more)
         for name in "gone", "gone-stream":

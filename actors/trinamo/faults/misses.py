@@ -14,7 +14,7 @@ FindMiss = Callable[[], str | None]
 """Returns why a fault has had no effect so far, or None."""
 
 watched: Final[deque[tuple[str, FindMiss]]] = deque(maxlen=100)
-"""The faults that this process has added, each written as a call. The pytest plugin takes them after each test."""
+"""The faults and triggers that this process has added, each written as a call. The pytest plugin takes them after each test."""
 
 
 def watch(verb: str, fields: Mapping[str, Any], find_miss: FindMiss) -> None:

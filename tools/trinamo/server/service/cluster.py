@@ -21,6 +21,7 @@ import trio
 from trinamo.actor import keep_running
 from trinamo.base import NodeId
 from trinamo.cluster import Tables
+from trinamo.cluster.records import TableRecord
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.keyring import initial_account
 from trinamo.gateway.http.protocol import Handle
@@ -242,14 +243,18 @@ class Cluster:
         A restored table may have the same stream ARN as the table that it replaces. It counts only when the restore has
         filled it.
         """
-        tables, label = self.stored_tables(), stream_arn.rpartition("/")[2]
-        named = table_address(table, account or self.account, region or self.config.region)
-        address = self.aliases.resolve(self.node_config.namespace.locate(named), tables)
-        for record in tables.values():
-            has_stream = any(each.label == label for each in record.streams)
-            if has_stream and record.user_address == address and not record.is_restoring:
+        label = stream_arn.rpartition("/")[2]
+        for record in self.records_of(table, account, region):
+            if any(each.label == label for each in record.streams) and not record.is_restoring:
                 return record.table_id
         return None
+
+    def records_of(self, table: str, account: str | None, region: str | None) -> list[TableRecord]:
+        """Return the records with a table's name or ARN, also hidden ones, such as that of a deleted table."""
+        tables = self.stored_tables()
+        named = table_address(table, account or self.account, region or self.config.region)
+        address = self.aliases.resolve(self.node_config.namespace.locate(named), tables)
+        return [record for record in list(tables.values()) if record.user_address == address]
 
     def _aliases_of(self, table: TableAddress) -> dict[str, TableAddress]:
         return self.aliases.of_global_table(table, self.stored_tables())

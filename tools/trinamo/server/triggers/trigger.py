@@ -12,6 +12,7 @@ process, so it continues when nodes crash.
 """
 
 import math
+from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum, auto
 from typing import Any, Final
@@ -93,6 +94,8 @@ class Trigger:
         self.table = table
         self.mapping = mapping
         self.is_running = False
+        self.before_stop: Callable[[], None] | None = None
+        """Is called once, when the trigger is stopped or cancelled."""
         self._context = context
         self._start = START_PREFIX + table  # the key of a checkpoint; the name may later serve another table
         self._progress = Progress()
@@ -142,9 +145,15 @@ class Trigger:
 
     def stop(self) -> None:
         """Stop calling the function. A call in progress is cancelled, and its records count as not processed."""
+        self._announce_stop()
         self._scope.cancel()
         self._positioned.set()
         self._progress.notify()
+
+    def _announce_stop(self) -> None:
+        callback, self.before_stop = self.before_stop, None
+        if callback is not None:
+            callback()
 
     async def wait_positioned(self) -> None:
         """Return when the trigger is certain to read all later writes, also of a later stream, or if it is stopped.
@@ -300,6 +309,7 @@ class Trigger:
                 await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
         finally:
             self.is_running = False
+            self._announce_stop()
 
     async def _read_streams(self) -> None:
         while True:

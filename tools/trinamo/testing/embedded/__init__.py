@@ -21,6 +21,7 @@ user's function with the records of a table's stream, as Lambda does.
     trio_cluster    the cluster and its ports, in a Trio event loop
     thread          such a loop in a thread of its own
     bridged         the methods of that cluster for another event loop: asyncio's, or Trio's
+    idle_triggers   the triggers that never had a stream to read, for pytest's summary
     loops           waiting for another thread, and running a coroutine in another thread's loop
 
 Of its sibling packages it may import `clusters` and `routing`.

@@ -1,4 +1,4 @@
-"""Names the faults that had no effect in pytest's summary, because their tests may have passed wrongly."""
+"""Names the faults and triggers that had no effect in pytest's summary, because their tests may have passed wrongly."""
 
 import sys
 from typing import TYPE_CHECKING
