@@ -23,13 +23,24 @@ def anyio_backend():
 class TrioTwins:
     """Adds the note to such a failure, or to the summary if pytest shows no tracebacks."""
 
+    def __init__(self) -> None:
+        self._failed_on_asyncio: dict[str, bool] = {}
+        """By `_id_without_backend`. It lacks the tests that have not run on asyncio in this process."""
+
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self, item: pytest.Item) -> Any:
+    def pytest_runtest_makereport(self, item: pytest.Item, call: Any) -> Any:
         outcome = yield
         if outcome.excinfo is not None:
             return
         report = outcome.get_result()
+        if _backend_of(item) == "asyncio":
+            twin = _id_without_backend(item)
+            self._failed_on_asyncio[twin] = self._failed_on_asyncio.get(twin, False) or report.failed
         if not report.failed or not _is_twin(item):
+            return
+        # Trio is not the cause if the test fails on asyncio too. If that is unknown, an assertion is taken to fail on both.
+        is_assertion = call.excinfo is not None and call.excinfo.errisinstance(AssertionError)
+        if self._failed_on_asyncio.get(_id_without_backend(item), is_assertion):
             return
         shows_traceback = item.config.getoption("tbstyle", "auto") not in ("line", "no")
         if shows_traceback and hasattr(report.longrepr, "addsection"):
@@ -38,9 +49,18 @@ class TrioTwins:
             notices_of(item.config).add(_NOTE)
 
 
+def _backend_of(item: pytest.Item) -> object:
+    return item.callspec.params.get("anyio_backend") if hasattr(item, "callspec") else None
+
+
+def _id_without_backend(item: pytest.Item) -> str:
+    """Return what the IDs of a test on asyncio and of its twin have in common."""
+    return item.nodeid.replace("asyncio", "").replace("trio", "")
+
+
 def _is_twin(item: pytest.Item) -> bool:
     """Whether anyio's own fixture has given a test Trio. A project with its own `anyio_backend` has asked for Trio."""
-    if not hasattr(item, "callspec") or item.callspec.params.get("anyio_backend") != "trio":
+    if _backend_of(item) != "trio":
         return False
     from trinamo.testing.patches.pytest import fixture_definitions
 
