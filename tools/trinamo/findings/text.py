@@ -48,13 +48,16 @@ def lines_of(bug: Group) -> Iterator[str]:
 def report_lines(
     bugs: Sequence[Group], html_flag: str, *, all_advice: bool = False, verbose_flag: str = ""
 ) -> list[Printed]:
-    """Return the report on sorted bugs. `html_flag` writes the full report, and `verbose_flag` leads to `all_advice`."""
+    """Return the report on sorted bugs.
+
+    `html_flag` writes the full report, and is empty if it was given. `verbose_flag` leads to `all_advice`.
+    """
     confirmed = sum(bug.first.confirmed for bug in bugs)
     bugs = [*bugs[:confirmed], *_in_turns(bugs[confirmed:])]
     shown = len(bugs) if all_advice else confirmed + ADVICE_MAX
     lines = _fitted(bugs[:shown], html_flag)
     if rest := bugs[shown:]:
-        flags = " or ".join(filter(None, [verbose_flag, html_flag]))
+        flags = " or ".join(filter(None, [verbose_flag, html_flag or "the HTML report"]))
         lines += [Printed(""), Printed(f"{_counted_rest(rest)}. To see all advice, use {flags}.")]
     return lines
 
@@ -81,7 +84,7 @@ def _fitted(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
     for outcome_lines, with_advice in (2, True), (1, True), (1, False):
         if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= LINES_MAX:
             break
-    hint = f"{html_flag} writes all details."
+    hint = f"{html_flag} writes all details." if html_flag else "The HTML report has all details."
     if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
         hint += printable(f' To accept a finding, put a comment such as "{comment}" above its line.')
     simulation = {simulation_hint(bug) for bug in bugs} - {""}

@@ -34,6 +34,9 @@ _SYNONYMS: Final = {
     "pitr": "recovery",
     "--dbpath": "--data",
     "--verbose": "--log",
+    "--template": "--init",
+    "--template-file": "--init",
+    "--dynamodb-tables": "--init",
 }
 """Words that people know from other tools."""
 _FEATURES: Final = {
@@ -74,7 +77,9 @@ def _flag_hint(extra: str, context: click.Context) -> str:
 
 
 def _unknown_option(typed: str, context: click.Context) -> str:
-    nearest = _nearest("--" + typed.lstrip("-"), _flags(context.command, context))
+    flags = _flags(context.command, context)
+    # pytest's options have a prefix, as in --dynamodb-chaos.
+    nearest = _nearest("--" + typed.lstrip("-"), flags) or _nearest(typed.replace("--dynamodb-", "--"), flags)
     if not nearest and any(typed in _flags(command, context) for _, command in _commands(context)):
         return (
             f"No such option {typed!r} here. Put it after the command: {context.command_path} COMMAND {typed}"

@@ -7,9 +7,11 @@
 from collections.abc import Collection
 from typing import Final
 
+from trinamo.access.operations import Trait, operations_with
 from trinamo.gateway.http.request_log import Failure, Observe, Subject
 
 _TABLES_MAX: Final = 1_000  # each test may have tables with new names
+_USES: Final = operations_with(Trait.ITEMS)
 
 
 class MissingTables:
@@ -21,6 +23,9 @@ class MissingTables:
     def __init__(self, observe: Observe | None, declared: Collection[str] = ()) -> None:
         self._declared = declared
         self._created_again: str | None = None
+        self._has_deleted_declared = False
+        self.has_requests = False
+        """Whether any request has arrived, even one that was rejected."""
         self._observe = observe
         self._has_existed: dict[str, bool] = {}
         """For each table that a request has named, whether any request for it has succeeded. A table that was missing only at
@@ -31,9 +36,14 @@ class MissingTables:
     ) -> None:
         if self._observe is not None:
             self._observe(subject, seconds, failure, notes)
+        self.has_requests = True
         is_in_use = failure is not None and failure.error == "ResourceInUseException"
         if is_in_use and subject.operation == "CreateTable" and subject.table in self._declared:
             self._created_again = subject.table
+        elif failure is None and subject.operation == "DeleteTable":
+            self._has_deleted_declared |= subject.table == self._created_again
+        elif failure is None and not self._has_deleted_declared and subject.operation in _USES:
+            self._created_again = None  # the command creates a table only if it is missing, and has gone on
         if subject.table not in self._has_existed and len(self._has_existed) >= _TABLES_MAX:
             return
         if failure is None:
@@ -48,6 +58,9 @@ class MissingTables:
                 f"the command tried to create a table that its template declares ({self._created_again}). If the"
                 ' command creates its own tables, omit --init, or "trinamo.init" in package.json.'
             )
+        # A command that has created tables needs no template. One of its tests may ask for a missing table on purpose.
+        if any(has_existed for table, has_existed in self._has_existed.items() if table):
+            return None
         for table, has_existed in self._has_existed.items():
             if not has_existed:
                 return (

@@ -96,6 +96,7 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
 
         if "count" in request.parameters:
             return {"count": len(sandboxes.initial_tables)}
+        sandboxes.has_exported_tables = True
         return {"tables": [tree_of_table(each) for each in sandboxes.initial_tables]}
 
     scope = Scope.WHOLE_CLUSTER

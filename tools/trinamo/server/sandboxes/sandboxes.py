@@ -66,6 +66,8 @@ class Sandboxes:
     def __init__(self, cluster: SandboxedCluster) -> None:
         self.on_report: list[Callable[[Tree], None]] = []
         """Called with the report of each sandbox that is reset or ends."""
+        self.has_exported_tables = False
+        """Whether a client has fetched the initial tables, as pytest's chaos does for a cluster in its own process."""
         self._cluster = cluster
         self._keyring = cluster.permissions.entrance.keyring
         # Keys follow from `--seed` only if that is safe: with `--auth` they are secrets, and two processes must not draw the same.
