@@ -41,7 +41,8 @@ def html_of(
 
 def _entry(bug: Group, number: int) -> Element:
     link = _element("a", _element("code", bug.place), href=f"#finding-{number}")
-    return _element("li", *_tags(bug), " ", link, _element("div.faint", bug.first.title))
+    function = f" in {bug.line.function}" if bug.line and bug.line.function else ""
+    return _element("li", *_tags(bug), " ", link, function, _element("div.faint", bug.first.title))
 
 
 def _tags(bug: Group) -> list[Element | str]:
