@@ -186,7 +186,10 @@ def test_the_account_of_the_tests_is_no_unused_parameter(tmp_path):
 
 def test_a_parameter_that_nothing_needs_is_named(tmp_path):
     project = Project(tmp_path, {"t.json": STAGED})
-    assert project.read(stage="test").notes == ["no table needs the parameter stage"]
+    assert project.read(Phase="test").notes == ["no table needs the parameter Phase"]
+    assert project.read(stage="test").notes == [
+        "no table needs the parameter stage; names are case-sensitive, so write Stage in place of stage"
+    ]
     assert project.read(Stage="test").notes == []
 
 
