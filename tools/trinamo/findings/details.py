@@ -52,7 +52,7 @@ def simulation_hint(bug: Group) -> str:
 def _cause(bug: Group) -> Iterator[Row]:
     first = bug.first
     if bug.line is not None:
-        yield Row("code", [bug.line.code], is_code=True)
+        yield Row("code", [bug.line.statement or bug.line.code], is_code=True)
         callers = [f"called from {named(each)}" for each in bug.stack[1:]]
         yield Row("in", [bug.line.function, *callers], is_code=True)
         yield Row("through", [named(each) for each in reversed(bug.through)], is_code=True)

@@ -24,6 +24,7 @@ The project may be in any language, so source is read with patterns and by its i
     commands       the commands that repeat a finding or replay a simulation
     redaction      the values that those commands hide
     sources        the code at the lines that a finding names
+    statements     the whole statement around a line
     report_files   the report as HTML and as SARIF
 
 It may import every package but `repeats`, `templates`, `item_files`, `copying`, `sim`, `testing`, `cli` and `bench`.
