@@ -5,6 +5,7 @@
 
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
+import { isOwn, packageOf, pathOf, readSites } from "../callers/frames.js";
 import { isObject, tryRead } from "./values.js";
 
 interface Request {
@@ -13,11 +14,16 @@ interface Request {
   caller: string;
 }
 
+interface Taken extends Request {
+  /** The installed package that has read the remainder, if nothing else has. */
+  library?: string;
+}
+
 const MEMBERS = ["LastEvaluatedKey", "NextToken", "UnprocessedItems", "UnprocessedKeys"];
 const TAKEN_MAX = 100; // as on the server
 
 export class Remainders {
-  readonly #taken = new Map<string, Request>();
+  readonly #taken = new Map<string, Taken>();
   /** The responses whose remainder nothing has read so far. */
   readonly #unread = new Map<Request, WeakRef<object>>();
   #watched = 0;
@@ -35,7 +41,7 @@ export class Remainders {
    * repeat's `requests` were watched. A response that is still in use counts as taken, since a later call may read it.
    * Finding that out takes time, and matters only if the server `canConfirm` a finding.
    */
-  taken(requests: number, canConfirm: boolean): Request[] | undefined {
+  taken(requests: number, canConfirm: boolean): Taken[] | undefined {
     if (this.#watched !== requests) return undefined;
     if (canConfirm && this.#unread.size) {
       collectGarbage();
@@ -55,7 +61,7 @@ export class Remainders {
   #accessor(request: Request, first: unknown): PropertyDescriptor {
     let value = first;
     const get = () => {
-      this.#take(request);
+      this.#take(request, readingLibrary());
       return value;
     };
     const set = (given: unknown) => {
@@ -64,10 +70,19 @@ export class Remainders {
     return { get, set, enumerable: true, configurable: true };
   }
 
-  #take(request: Request): void {
+  #take(request: Request, library = ""): void {
     this.#unread.delete(request);
-    this.#taken.set(`${request.operation} ${request.caller}`, request);
+    const key = `${request.operation} ${request.caller}`;
+    const earlier = this.#taken.get(key);
+    const isOnlyReader = library && (!earlier || earlier.library === library);
+    this.#taken.set(key, isOnlyReader ? { ...request, library } : request);
   }
+}
+
+/** Returns the package whose code has called the running getter, or "" for the project's own code. */
+function readingLibrary(): string {
+  const files = readSites().map((site) => pathOf(site.getFileName() ?? ""));
+  return packageOf(files.find((file) => file && !isOwn(file)) ?? "");
 }
 
 let collect: (() => void) | undefined;

@@ -34,7 +34,12 @@ def graded_by_use(
         taken = yield from _taken_when_watched(call, plan, run)
     if taken is None:
         return verdict.doubted(f"Chaos could not see whether the code read {noun}")
-    if Origin.of(request.operation, request.sender) in taken:
+    origin = Origin.of(request.operation, request.sender)
+    if library := run.result.libraries.get(origin):
+        return verdict.doubted(
+            f"The library {library} read {noun}, and chaos cannot see whether your code uses what it passes on"
+        )
+    if origin in taken:
         return verdict.doubted(
             f"The code or a spy read or kept {noun}, so it may be stored where chaos cannot see"
         )

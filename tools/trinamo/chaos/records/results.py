@@ -56,6 +56,8 @@ class Result:
     """Counts the changes to the program's objects, such as a cursor that is stored in an attribute."""
     taken: frozenset[Origin] | None = None
     """The requests from whose response the code has read a cursor or unprocessed items. None if the adapter cannot tell."""
+    libraries: Mapping[Origin, str] = attrs.field(factory=dict)
+    """For those of `taken` that only one library has read: its name."""
     passed: bool | None = None
     """Whether the test has passed. It is set only if the call's result is unknown, and then stands in for that result."""
     skipped_s: float = 0.0
