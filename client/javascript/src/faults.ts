@@ -51,10 +51,12 @@ export interface Fault {
 }
 
 async function add(verb: string, fields: object): Promise<Fault> {
-  const { server, sandbox } = runningFile("faults");
+  const { server, sandbox, namedTables, running } = runningFile("faults");
   const { lagMs, ...others } = fields as { lagMs?: number };
   const body = { ...others, lag_ms: lagMs, verb, sandbox: (await sandbox.open()).id };
   const { id } = await control<{ id: string }>(server, "POST", "faults", body);
+  const { table } = fields as Selection;
+  if (table) namedTables.watch({ subject: `the fault ${verb}`, table, needsStream: false, test: running?.test.name });
   return {
     id,
     async fired() {

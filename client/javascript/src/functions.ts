@@ -1,6 +1,7 @@
 /** Runs the functions of a file's triggers. Each fetches its events from the server, so this process needs no port. */
 
 import type { Socket } from "node:net";
+import type { NamedTables, Use } from "./named-tables.js";
 import type { Sandbox } from "./sandbox.js";
 import type { Handler, Trigger, TriggerSettings } from "./triggers.js";
 
@@ -15,6 +16,7 @@ interface Next {
 interface Polling {
   name: string;
   isOfTest: boolean;
+  use: Use;
   socket?: Socket;
   isInCall: boolean;
   /** The error of the last call. */
@@ -23,11 +25,15 @@ interface Polling {
 
 export class Functions {
   readonly #all = new Set<Polling>();
-  #isInTest = false;
+  /** The name of the running test. */
+  #test: string | undefined;
   /** The triggers for which the running test has waited. */
   #seen = new Set<Polling>();
 
-  constructor(private readonly sandbox: Sandbox) {}
+  constructor(
+    private readonly sandbox: Sandbox,
+    private readonly namedTables: NamedTables,
+  ) {}
 
   get hasTriggers(): boolean {
     return this.#all.size > 0 || this.sandbox.copiesTriggers;
@@ -37,9 +43,11 @@ export class Functions {
     if (typeof handler !== "function") throw new Error("trinamo: triggers.add takes a table's name and a function");
     const members = { Table: table, ...membersOf(settings) };
     this.sandbox.resetsAlways = true;
-    const isOfTest = this.#isInTest;
+    const test = this.#test;
     const { name } = await this.sandbox.trackSetup(this.sandbox.send<{ name: string }>("POST", "/triggers", members));
-    const polling = { name, isOfTest, isInCall: false };
+    const use = { subject: `the trigger ${name}`, table, needsStream: true, test };
+    this.namedTables.watch(use);
+    const polling = { name, isOfTest: test !== undefined, use, isInCall: false };
     this.#all.add(polling);
     this.#poll(polling, handler, !!settings.reportFailures)
       .catch((error) => this.#all.has(polling) && warn(`the trigger ${name} has stopped: ${textOf(error)}`))
@@ -62,15 +70,15 @@ export class Functions {
     }
   }
 
-  beginTest(): void {
-    this.#isInTest = true;
+  beginTest(name: string): void {
+    this.#test = name;
     this.#seen.clear();
     for (const each of this.#all) each.socket?.ref(); // the test may wait only for its function
   }
 
   /** `reset` ends the test's data and triggers, unless the tests share their data. */
   async endTest(reset: () => Promise<void>, sharesData: boolean): Promise<void> {
-    this.#isInTest = false;
+    this.#test = undefined;
     const all = [...this.#all];
     for (const each of all) each.socket?.unref();
     await reset();
@@ -96,7 +104,7 @@ export class Functions {
 
   async #poll(polling: Polling, handler: Handler<unknown>, sendsReply: boolean): Promise<void> {
     const onSocket = (socket: Socket) => {
-      polling.socket = this.#isInTest ? socket : socket.unref(); // some runners end when the event loop is empty
+      polling.socket = this.#test !== undefined ? socket : socket.unref(); // some runners end when the event loop is empty
     };
     for (let ended = {}; ; ) {
       const { running, request_id, event } = await this.sandbox.send<Next>(
@@ -108,6 +116,7 @@ export class Functions {
       if (!running) return;
       ended = {};
       if (request_id === undefined) continue;
+      this.namedTables.forget(polling.use);
       polling.isInCall = true;
       try {
         const reply = await handler(event, contextOf(polling.name, request_id), undefined as never);

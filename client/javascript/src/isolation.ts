@@ -21,6 +21,11 @@ export class Isolation {
     readonly sharesData: boolean,
   ) {}
 
+  /** The innermost suite whose setup has begun. */
+  get suite(): Suite | undefined {
+    return this.#entered.at(-1)?.suite;
+  }
+
   /** For a runner that has several files in one sandbox. Each begins with the data from before the first. */
   async switchTo(file: string): Promise<void> {
     if (!this.sharesData || file === this.#file) return;

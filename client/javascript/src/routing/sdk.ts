@@ -1,5 +1,6 @@
 /** Hooks into `send` of the AWS SDK, where the line that sends a request is still on the stack. */
 
+import { type Output, resultOf, resultOfError, type Sent } from "../request-log.js";
 import type { TestFile } from "../test-file.js";
 import type { RetryConfig } from "./retries.js";
 import { patch, shared } from "./shared.js";
@@ -35,6 +36,7 @@ const CLIENTS: Record<string, string> = {
   "client-dynamodb-streams": "DynamoDBStreamsClient",
 };
 const MIDDLEWARE = "trinamo";
+const RESULT_MIDDLEWARE = "trinamoResult";
 const PLACEHOLDER = { accessKeyId: "trinamo", secretAccessKey: "trinamo" };
 const off = async () => false;
 const placeholder = async () => PLACEHOLDER;
@@ -59,15 +61,21 @@ function routed(send: Client["send"]): Client["send"] {
     file.mocks?.noteSent(command);
     const caller = file.caller();
     const restoreTables = file.dynamoose.prepare(command);
+    let sent: Sent | undefined;
     const middleware = (next: Handler): Handler => {
       return async (args) => {
         const request = await redirect(args.request, file, caller, restoreTables);
-        if (request !== args.request && this.config) file.clients.add(this.config);
+        if (request !== args.request) {
+          if (this.config) file.clients.add(this.config);
+          sent = file.log.note(file.sender(), args.request.headers, request.body);
+        }
         return next({ ...args, request });
       };
     };
     // This step comes after signing, and is repeated for each retry. A document command adds its stack twice.
     stack.add(middleware, { name: MIDDLEWARE, step: "deserialize", priority: "low", override: true });
+    const first = { name: RESULT_MIDDLEWARE, step: "deserialize", priority: "high", override: true };
+    stack.add((next) => notingResult(next, () => sent), first);
     try {
       // With options, a client does not use the middleware that it has cached for an earlier command.
       const [options, callback] = typeof rest[0] === "function" ? [{}, rest[0]] : [rest[0] ?? {}, rest[1]];
@@ -77,6 +85,23 @@ function routed(send: Client["send"]): Client["send"] {
       return response && !file.running ? file.sandbox.trackSetup(response) : response;
     } finally {
       stack.remove(MIDDLEWARE);
+      stack.remove(RESULT_MIDDLEWARE);
+    }
+  };
+}
+
+/** `next` includes the SDK's parser. `entry` returns the log's entry for the latest attempt. */
+function notingResult(next: Handler, entry: () => Sent | undefined): Handler {
+  return async (args) => {
+    try {
+      const response = await next(args);
+      const sent = entry();
+      if (sent) sent.result = resultOf(sent.operation, (response as { output?: Output }).output ?? {});
+      return response;
+    } catch (error) {
+      const sent = entry();
+      if (sent) sent.result = resultOfError(error);
+      throw error;
     }
   };
 }
@@ -97,8 +122,6 @@ async function redirect(
   await file.sandbox.open();
   await restoreTables?.();
   file.sandbox.isUsed = true; // a retry may come after the reset
-  const { "x-amz-target": target = request.headers["X-Amz-Target"] ?? "" } = request.headers;
-  file.hint?.note(file.running?.test, target, request.body);
   const { protocol, hostname, port } = file.server;
   return Object.assign(Object.create(Object.getPrototypeOf(request)), request, {
     protocol,
