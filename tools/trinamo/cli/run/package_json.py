@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
-from trinamo.cli.serve.csv_seeds import InitPath
+from trinamo.cli.serve.csv_seeds import InitPath, remedy_if_missing
 
 _NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
 """The errors for a file that is missing or invalid, or that lacks the field. `report_unreadable` names an invalid file once."""
@@ -82,7 +82,10 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
         if not isinstance(name, str) or not any(
             (folder / each).exists() for each in (name, name.split("=", 1)[-1])
         ):
-            raise click.UsageError(f'{path}: "trinamo.init" names {name!r}, which is not a file or directory')
+            remedy = remedy_if_missing(Path(str(name)))
+            raise click.UsageError(
+                f'{path}: "trinamo.init" names {name!r}, which is not a file or directory{remedy}'
+            )
     if not isinstance(parameters, dict):
         raise click.UsageError(f'{path}: "trinamo.parameters" must be an object with strings')
     flags = values["parameters"]

@@ -20,8 +20,15 @@ class InitPath(click.Path):
             found = path_or_seed(str(value), Path())
         except ValueError as error:
             self.fail(str(error), param, ctx)
+        if isinstance(found, Path) and not found.exists() and (remedy := remedy_if_missing(found)):
+            self.fail(f"Path {str(value)!r} does not exist{remedy}", param, ctx)
         super().convert(found.path if isinstance(found, Seed) else value, param, ctx)
         return found
+
+
+def remedy_if_missing(path: Path) -> str:
+    """Return the end of the error for a missing path. A fresh clone of a CDK project has no `cdk.out`."""
+    return ": run `cdk synth` first" if "cdk.out" in path.parts else ""
 
 
 def types_callback(
