@@ -127,6 +127,8 @@ test("trigger", () => triggers.add("Users", ignore));
 test("stream", async () => { await triggers.add("plain", ignore); await create("plain"); });
 test("fault", () => faults.throttle({ table: "Passes" }));
 fails("right", async () => { await triggers.add("users", ignore); await faults.throttle({ table: "passes" }); });
+fails("records in flight", async () => { await triggers.add("users", () => put("x", "passes")); await put("y"); });
+fails("child process", () => require("node:child_process").execFileSync("node", ["--version"], { env: process.env }));
 test("later and deleted", async () => {
   await faults.delay({ table: "brief", ms: 1 });
   await create("brief");
@@ -145,7 +147,7 @@ def lines(request, workspace):
         (project.folder / f"hinted-{name}.test.js").write_text(prelude + PRELUDE + text)
     with serving("--init", str(project.folder / "hints.json")) as server:
         output = project.run(*command, "hinted-", status=1, TRINAMO_URL=server.url)
-    assert re.search(r"Tests:? +20 failed\W+16 passed", output), output
+    assert re.search(r"Tests:? +22 failed\W+16 passed", output), output
     return re.findall(r"trinamo: (.*)", output)
 
 
@@ -172,3 +174,21 @@ def test_a_trigger_or_fault_that_lacks_its_table_or_stream_gets_a_line(lines):
 
 def test_no_other_line_is_printed(lines):
     assert [line for line in lines if not re.search("isolation|TTL deleted|had no effect", line)] == []
+
+
+def test_the_servers_note_about_a_flag_that_the_runner_lacks_is_left_out(project):
+    function = {
+        "Type": "AWS::Lambda::EventSourceMapping",
+        "Properties": {
+            "EventSourceArn": {"Fn::GetAtt": ["Users", "StreamArn"]},
+            "FunctionName": "count",
+            "StartingPosition": "LATEST",
+        },
+    }
+    properties = table("users", StreamSpecification={"StreamViewType": "NEW_IMAGE"})
+    resources = {"Users": {"Type": "AWS::DynamoDB::Table", "Properties": properties}, "Count": function}
+    (project.folder / "stack.json").write_text(json.dumps({"Resources": resources}))
+    (project.folder / "empty.test.js").write_text('test("a", () => {});')
+    project.configure(init="stack.json")
+    assert "--function" in project.run("trinamo", "run", "--", "node", "--version")
+    assert "--function" not in project.run("vitest", "run", "empty")

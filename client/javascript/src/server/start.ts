@@ -17,6 +17,8 @@ import { isRunning, readIfPresent, startTime } from "./processes.js";
 
 const POLL_MS = 10;
 const START_MAX_S = 300; // the server may have to be installed first
+/** The server's functions get a sandbox's changes only with the setting `triggers`. Tests call `triggers.add`. */
+const IDLE_FUNCTION = /^.* receives changes from .* only with --function .*\n/gm;
 
 /**
  * Sets the variables of `trinamo run`, unless the user has given a server. Returns whether this file is the first to use
@@ -66,7 +68,7 @@ function startServer(
     if (text !== undefined) {
       const result: Result = JSON.parse(text);
       if (!("variables" in result)) throw failure(command, result.output.trim());
-      if (isStarter) process.stderr.write(result.output);
+      if (isStarter) process.stderr.write(settings.triggers ? result.output : result.output.replace(IDLE_FUNCTION, ""));
       return { variables: result.variables, isStarter };
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
