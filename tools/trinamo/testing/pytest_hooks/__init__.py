@@ -38,6 +38,7 @@ to `workeroutput` in `pytest_sessionfinish`, and merge them in `pytest_testnoded
     notices, missed_faults, unfired_crashes         show notices; add those about faults without an effect
     ignored, modes, fixture_settings, cluster_state   add those about settings that a test does not get
     trio_twins, unsupported                         explain the problems that other libraries cause
+    failures                                        what a failure shows about its cause, for hints
 
 Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing`, `shared`, `side_effects` and `simulation`.
 """
