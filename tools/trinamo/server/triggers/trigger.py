@@ -94,8 +94,7 @@ class Trigger:
         self.table = table
         self.mapping = mapping
         self.is_running = False
-        self.before_stop: Callable[[], None] | None = None
-        """Is called once, when the trigger is stopped or cancelled."""
+        self._before_stop: Callable[[], None] | None = None
         self._context = context
         self._start = START_PREFIX + table  # the key of a checkpoint; the name may later serve another table
         self._progress = Progress()
@@ -151,7 +150,7 @@ class Trigger:
         self._progress.notify()
 
     def _announce_stop(self) -> None:
-        callback, self.before_stop = self.before_stop, None
+        callback, self._before_stop = self._before_stop, None
         if callback is not None:
             callback()
 
@@ -568,3 +567,8 @@ class Trigger:
 
 def _is_open(shard: dict[str, Any]) -> bool:
     return "EndingSequenceNumber" not in shard.get("SequenceNumberRange", ())
+
+
+def call_before_stop(trigger: Trigger, callback: Callable[[], None]) -> None:
+    """Call back once, when a trigger is stopped or cancelled. This is no method, because users see those of `Trigger`."""
+    trigger._before_stop = callback

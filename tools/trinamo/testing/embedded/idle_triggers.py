@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 
 from trinamo.cluster.records import TableRecord
 from trinamo.faults.misses import watched
-from trinamo.server.triggers.trigger import Trigger
+from trinamo.server.triggers.trigger import Trigger, call_before_stop
 
 FindRecords = Callable[[], list[TableRecord] | None]
 """Returns the records of a trigger's table, also of a deleted one, or None if no node can tell."""
@@ -34,7 +34,7 @@ class _Watch:
             for stream in record.streams
             if stream.disabled_at is not None
         }
-        trigger.before_stop = self._end
+        call_before_stop(trigger, self._end)
         self._look()
 
     def _end(self) -> None:
