@@ -25,6 +25,7 @@ FITTING = {
     "withdraw": fixes.NUMBER,
     "spend": fixes.NUMBER_IN_USE,
     "double": fixes.OPTIMISTIC_LOCK,
+    "tag_and_reward": fixes.OPTIMISTIC_LOCK,
     "issue_receipt": fixes.RETURN_VALUES,
     "add_label": fixes.ADD_TO_SET,
     "remove_label": fixes.DELETE_FROM_SET,

@@ -103,6 +103,14 @@ def test_issue_receipt(table, function):
     assert function(table, "ann") == 5
 
 
+@fixes("race", races.tag_and_reward)
+def test_tag_and_reward(table, function):
+    """It adds to a set before its read, which is no increment."""
+    table.put_item(Item=key("ann") | {"balance": 3})
+    function(table, "ann", "new")
+    assert load(table, "ann")["balance"] == 10
+
+
 @fixes("race", races.tally_under_a_lock, races.tally_under_a_real_lock)
 def test_tally(table, function):
     table.put_item(Item=key("tally") | {"points": 3})

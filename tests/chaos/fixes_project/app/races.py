@@ -251,6 +251,12 @@ def issue_receipt_from_a_read(table, customer):
     raise TimeoutError
 
 
+def tag_and_reward(table, account, tag):
+    table.update_item(**change(account, "ADD tags :new", new={tag}))
+    balance = table.get_item(**consistent(account))["Item"]["balance"]
+    table.update_item(**change(account, "SET balance = :more", more=balance + 7))
+
+
 def tally_under_a_lock(table, points):
     if "Item" in table.get_item(**consistent("lock")):
         raise Refused

@@ -8,7 +8,8 @@ from trinamo.chaos import hints
 from trinamo.chaos.experiments import ExaminedCall
 from trinamo.chaos.pages.fillers import holds_a_time
 from trinamo.chaos.records.arguments import scalars
-from trinamo.chaos.records.runs import Row, Tree
+from trinamo.chaos.records.runs import Request, Row, Tree
+from trinamo.chaos.records.writes import assigned_values
 
 _SETS: Final = ("SS", "NS", "BS")
 
@@ -92,3 +93,15 @@ def _of_number(values: Values, arguments: set[str]) -> Change:
         return Change.ASSIGNMENT
     step = abs(new - old)
     return Change.SUM if step == 1 or str(step) in arguments else Change.OTHER
+
+
+def increments(write: Request) -> list[Decimal]:
+    """Return what a write adds to each number. A number that it only assigns, such as a time, is left out."""
+    assigned = {name for part in write.accesses for name in assigned_values(part)}
+    steps = []
+    for before, after in write.changes.values():
+        old, new = before.item or before.key, after.item or {}
+        for name in new.keys() - assigned:
+            if "N" in new[name] and new[name] != old.get(name) and not holds_a_time(new, name):
+                steps.append(Decimal(new[name]["N"]) - Decimal(old.get(name, {}).get("N", 0)))
+    return steps
