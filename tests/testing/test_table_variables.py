@@ -131,3 +131,10 @@ def test_only_a_missing_variable_of_a_table_gets_the_hint(tmp_path):
 def test_the_setting_without_a_template_is_rejected_in_one_line(tmp_path, flags, message):
     [line] = pytest_run(tmp_path, VARIABLES, *flags).strip().splitlines()
     assert message in line
+
+
+def test_a_project_may_replace_the_environment_with_a_dict_before_the_run_begins(tmp_path):
+    own = "import os\nos.environ = dict(os.environ)"
+    write(tmp_path, {"own_environment.py": own, "test_a.py": "def test_a(dynamodb_url): pass"})
+    printed = pytest_run(tmp_path, "-p", "own_environment")
+    assert "1 passed" in printed, printed
