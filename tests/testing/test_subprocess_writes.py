@@ -2,7 +2,7 @@
 
 import os
 import socket
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import pytest
 
@@ -150,3 +150,51 @@ def test_tests_may_restart_and_stop_a_server_that_only_subprocesses_use(tmp_path
     assert "has started" not in run(
         tmp_path, f"http://127.0.0.1:{port}", OWN_SERVER.replace("PORT", str(port))
     )
+
+
+STARTING_CONTAINER = """
+import socketserver, threading
+
+@pytest.fixture
+def proxy():
+    with socketserver.TCPServer(("127.0.0.1", PORT), socketserver.BaseRequestHandler) as closing:
+        threading.Thread(target=closing.serve_forever, args=[0.01]).start()
+        yield
+        closing.shutdown()
+
+def test_a(proxy):
+    url = "http://127.0.0.1:PORT"
+    wait = [sys.executable, "-S", "-c", "import os, sys; print(sys.argv[1], os.environ['DB'])", url]
+    assert subprocess.check_output(wait, env=os.environ | {"DB": url}).decode().split() == [url, url]
+"""
+
+
+def test_a_script_can_wait_for_a_server_whose_port_is_already_open(tmp_path):
+    """Docker accepts connections, and closes them, until the server in the container listens."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    tests = STARTING_CONTAINER.replace("PORT", str(port))
+    assert "has started" not in run(tmp_path, f"http://127.0.0.1:{port}", tests)
+
+
+SHORT_WAITS = """
+from trinamo.testing.clusters import running
+from trinamo.testing.shared import subprocesses
+running.SECONDS_MAX = subprocesses._EARLY_SECONDS_MAX = 0.05
+
+def test_a():
+    for _ in range(3):
+        other_command()
+"""
+
+
+def test_subprocesses_wait_in_full_only_once_for_a_server_that_is_suspended(tmp_path):
+    requests = []
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        run(tmp_path, f"http://127.0.0.1:{silent.getsockname()[1]}", SHORT_WAITS)
+        silent.setblocking(False)
+        with suppress(BlockingIOError):
+            while True:
+                with silent.accept()[0] as connection:
+                    requests.append(connection.recv(200))
+    assert sum(b"/runs " in each for each in requests) == 1, requests
