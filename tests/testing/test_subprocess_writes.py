@@ -198,3 +198,37 @@ def test_subprocesses_wait_in_full_only_once_for_a_server_that_is_suspended(tmp_
                 with silent.accept()[0] as connection:
                     requests.append(connection.recv(200))
     assert sum(b"/runs " in each for each in requests) == 1, requests
+
+
+IN_ANOTHER_ACCOUNT = """
+from trinamo.testing.clusters.running import RunningCluster
+
+FIRST_KEY = os.environ["AWS_ACCESS_KEY_ID"]
+
+@pytest.fixture(scope="session", autouse=True)
+def own_account():
+    {command}
+    os.environ["AWS_ACCESS_KEY_ID"] = "111111111111"
+
+def test_a(dynamodb_url):
+    boto3.session.Session().client("dynamodb").create_table(**tables.table("own"))
+    developer = RunningCluster(dynamodb_url, FIRST_KEY, "us-east-1")
+    {check}
+"""
+
+
+def test_a_fixture_can_leave_the_developers_account_after_a_subprocess_without_writes(tmp_path):
+    write_of_the_developer = 'developer.request("DeleteTable", {"TableName": "notes"})'
+    tests = IN_ANOTHER_ACCOUNT.format(command="other_command()", check=write_of_the_developer)
+    with cluster_in_thread(nodes=1) as server:
+        developer = RunningCluster(server.url, None, "us-east-1")
+        developer.request("CreateTable", NOTES)
+        run(tmp_path, server.url, tests)
+        assert developer.describe()["tables"] == []
+
+
+def test_a_migration_before_a_change_of_the_account_lasts_for_the_run(tmp_path):
+    check = 'assert developer.request("ListTables", {})["TableNames"] == ["notes", "orders"]'
+    tests = IN_ANOTHER_ACCOUNT.format(command='assert script("migrate") == 0', check=check)
+    with cluster_in_thread(nodes=1) as server, with_work(server.url):
+        run(tmp_path, server.url, tests)
