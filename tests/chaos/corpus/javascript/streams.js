@@ -15,9 +15,9 @@ export async function sumInATransaction(owner, event) {
 export async function sumWithMarkers(owner, event) {
   let added = 0;
   for (const record of event.Records) {
-    const marker = { ...row(owner, { sk: record.eventID }), ...IF_NEW };
+    const receipt = { ...row(owner, { sk: record.eventID }), ...IF_NEW };
     try {
-      await db.transactWrite({ TransactItems: [{ Put: marker }, { Update: addition(owner, record) }] });
+      await db.transactWrite({ TransactItems: [{ Put: receipt }, { Update: addition(owner, record) }] });
       added += 1;
     } catch (error) {
       if (error.name !== CANCELED || error.CancellationReasons[0].Code !== "ConditionalCheckFailed") throw error;

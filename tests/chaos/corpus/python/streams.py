@@ -18,9 +18,9 @@ def sum_in_a_transaction(owner, event):
 def sum_with_markers(owner, event):
     added = 0
     for record in event["Records"]:
-        marker = row(owner, {"sk": record["eventID"]}) | IF_NEW
+        receipt = row(owner, {"sk": record["eventID"]}) | IF_NEW
         try:
-            db.transact_write_items(TransactItems=[{"Put": marker}, {"Update": _addition(owner, record)}])
+            db.transact_write_items(TransactItems=[{"Put": receipt}, {"Update": _addition(owner, record)}])
             added += 1
         except Canceled as error:
             if error.response["CancellationReasons"][0]["Code"] != "ConditionalCheckFailed":
