@@ -257,7 +257,7 @@ def rules() -> Iterator[str]:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
-    yield "The fixed functions retry their transactions with [a helper](../start/tutorial.md#4-fix-it), here named `transact`. It returns False if a condition fails."
+    yield "The fixed functions retry their transactions with the helper `transact` of [the fixed library](../examples/library_fixed.py). It returns False if a condition fails."
     for kind, _ in kinds:
         yield from explained(kind)
     yield "## The adviser"
