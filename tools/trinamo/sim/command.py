@@ -59,46 +59,66 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
 
 
 @click.command(epilog=_EXAMPLES)
-@click.option("--seed", type=click.IntRange(min=0), help="Run this seed.")
+@click.option("--seed", type=click.IntRange(min=0), help="Run the simulation with this seed.")
 @click.option("--seeds", type=_Range(), help="Run the seeds from A up to, but not including, B.")
 @click.option(
-    "--one-node", is_flag=True, help="Run only those of --seeds that have one node. They are the cheapest."
+    "--one-node",
+    is_flag=True,
+    help="With --seeds: run only the seeds whose cluster has one node. They are the fastest.",
 )
 @click.option(
     "--minutes",
     type=click.FloatRange(min=0, max=MINUTES_MAX),
     default=WHOLE_S / 60,
     show_default=True,
-    help="Virtual minutes with faults in each seed.",
+    help="How long each run injects faults, in minutes of virtual time.",
 )
 @click.option(
     "--workload",
     type=click.Choice(sorted(WORKLOADS)),
-    help="Run this workload alone; by default the seed mixes several.",
+    help="Run only this workload. [default: a mix that the seed chooses]",
 )
 @click.option(
     "--operations",
     type=click.IntRange(min=0),
     default=OPERATIONS_MAX,
     show_default=True,
-    help="The maximum number of requests that clients make.",
+    help="The maximum number of requests that the clients send in each run.",
 )
-@click.option("--without", type=_Numbers(), default="", help="Leave out the faults with these numbers.")
-@click.option("--mute", type=_Numbers(), default="", help="Keep the clients with these numbers idle.")
-@click.option("--jobs", type=click.IntRange(1, JOBS_MAX), default=1, show_default=True, help="Processes.")
+@click.option(
+    "--without",
+    type=_Numbers(),
+    default="",
+    help="Skip the faults with these numbers. --shrink prints a command with this flag.",
+)
+@click.option(
+    "--mute",
+    type=_Numbers(),
+    default="",
+    help="Keep the clients with these numbers idle. --shrink prints a command with this flag.",
+)
+@click.option(
+    "--jobs",
+    type=click.IntRange(1, JOBS_MAX),
+    default=1,
+    show_default=True,
+    help="The number of seeds to run in parallel, in separate processes.",
+)
 @click.option(
     "--twice",
     type=click.FloatRange(0, 1),
     default=0.0,
     show_default=True,
-    help="Run this share of the seeds again, under another hash seed, and compare event by event.",
+    help="Check determinism: run this fraction of the seeds again with another PYTHONHASHSEED, and compare the events.",
 )
 @click.option(
     "--trace",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Write all events of --seed to this file.",
+    help="With --seed: write every event of the run to this file.",
 )
-@click.option("--shrink", is_flag=True, help="If --seed fails, look for a smaller run that fails too.")
+@click.option(
+    "--shrink", is_flag=True, help="With --seed: if the run fails, look for a smaller run that also fails."
+)
 def sim(
     seed: int | None,
     seeds: range | None,
@@ -113,10 +133,13 @@ def sim(
     trace: Path | None,
     shrink: bool,
 ) -> None:
-    """Run whole clusters in virtual time, with faults of nodes, network and disks. Everything follows from a seed.
+    """Test Trinamo itself: simulate a cluster in virtual time, and inject faults into its nodes, network and disks.
 
-    Meanwhile clients write, read, change tables and follow streams. At the end all faults are repaired, and all answers
-    must have been correct. A seed that fails prints the command that reproduces it.
+    During the faults, simulated clients read and write items, change tables and read streams. The simulator then repairs
+    all faults, and checks that every response was correct.
+
+    A seed determines the whole run, so pass either --seed or --seeds. If a run fails, the output has the command that
+    reproduces it. To test your own code in this way, use `simulate` of trinamo.testing.
     """
     settings = RunSettings(
         seed or 0,

@@ -81,15 +81,16 @@ _OPTIONS: Final = (
         "--init",
         type=InitPath(),
         multiple=True,
-        help="Create the tables and items in this file or directory at startup. Reads DynamoDB API JSON,"
-        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump."
-        " TABLE.csv has the items of a table, and so has TABLE=FILE with CSV or JSON. May be repeated.",
+        help="At startup, create the tables and items that this file or directory defines. Accepts CloudFormation,"
+        " SAM, CDK, Serverless, Terraform, NoSQL Workbench, dynamodump and DynamoDB API JSON. May be repeated."
+        " To load items into a table named orders, add --init orders.csv, or --init orders=FILE for any CSV or JSON file.",
     ),
     click.option(
         "--region",
         metavar="REGION",
-        help="The Region of the tables for which no template names one."
-        " [default: AWS_REGION, AWS_DEFAULT_REGION, the data directory's, the profile's (only `dev`), us-east-1]",
+        help="The Region for tables whose template names none. Without this flag, Trinamo tries AWS_REGION,"
+        " AWS_DEFAULT_REGION, and the Region that the --data directory remembers."
+        " `trinamo dev` then tries your AWS profile. The last resort is us-east-1.",
     ),
     click.option(
         "--types",
