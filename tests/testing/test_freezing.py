@@ -1,4 +1,4 @@
-"""The plugin freezes the objects of the process once, between two tests."""
+"""The plugin freezes the objects of the process early in a run, and never during a test."""
 
 import pytest
 
@@ -68,3 +68,33 @@ def test_a_run_of_one_test_skips_collections_and_keeps_the_threshold(tmp_path, t
     write(tmp_path, {"conftest.py": CONFTEST + tuning, "test_it.py": ONLY_TEST.format(expected=expected)})
     assert "1 passed" in (printed := pytest_run(tmp_path)), printed
     assert "frozen: True full collection: False" in printed
+
+
+EVENTS = """
+import dataclasses, gc
+
+class Event: ...
+
+@dataclasses.dataclass(slots=True)  # this makes a second class, and the first one becomes garbage
+class Ordered(Event):
+    count: int
+
+def test_first():
+    print("frozen at first:", gc.get_freeze_count() > 10_000)
+    gc.collect()
+    assert Event.__subclasses__() == [Ordered]
+
+def test_second():
+    assert Event.__subclasses__() == [Ordered]
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("selection", "is_frozen"), [("test", True), ("first", False)])
+def test_with_several_tests_the_imports_are_frozen_early_but_not_their_garbage(
+    tmp_path, selection, is_frozen
+):
+    write(tmp_path, {"test_it.py": EVENTS})
+    printed = pytest_run(tmp_path, "--trinamo", "-s", "-k", selection)
+    assert f"frozen at first: {is_frozen}" in printed
+    assert " passed" in printed and " failed" not in printed, printed
