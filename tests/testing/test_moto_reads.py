@@ -194,3 +194,27 @@ def test_it(pytestconfig, tmp_path):
 def test_sessions_share_only_the_models_of_the_sdk(tmp_path, options):
     write(tmp_path, {"test_a.py": MODELS})
     assert "1 passed" in (printed := pytest_run(tmp_path, "--trinamo", *options)), printed
+
+
+LISTING = """
+import os, boto3, botocore.exceptions, pytest
+
+
+def test_it(monkeypatch):
+    listed, listdir = [], os.listdir
+    monkeypatch.setattr(os, "listdir", lambda path: listed.append(os.path.basename(path)) or listdir(path))
+    session = boto3.Session(region_name="us-east-1")
+    assert list(session.resource("dynamodb").tables.all()) == []
+    assert set(listed) == {"dynamodb"}
+
+    assert {"dynamodb", "s3"} < set(session.get_available_services())
+    with pytest.raises(boto3.exceptions.ResourceNotExistsError, match="- s3"):
+        session.resource("dynamodbstreams")
+    with pytest.raises(botocore.exceptions.UnknownServiceError, match="dynamodbstreams"):
+        session.client("dynamo")
+"""
+
+
+def test_the_models_of_dynamodb_load_without_a_list_of_all_services(tmp_path):
+    write(tmp_path, {"test_a.py": LISTING})
+    assert "1 passed" in (printed := pytest_run(tmp_path, "--trinamo")), printed
