@@ -24,7 +24,7 @@ import pytest
 
 from trinamo.testing.callers.context import other_aws_operation
 from trinamo.testing.side_effects import contacts
-from trinamo.testing.side_effects.watch import Guard, Watch
+from trinamo.testing.side_effects.watch import Stops, Watch
 
 KEPT = Path("kept/file")
 
@@ -91,7 +91,7 @@ STOPPED = {
 @pytest.mark.parametrize(("text", "act"), [(text, act) for text, acts in STOPPED.items() for act in acts])
 def test_an_effect_is_stopped_before_it_happens(watching, tmp_path, text, act):
     before = state()
-    with watching(Watch(guard=Guard.EVERYBODY)) as watch, pytest.raises(pytest.fail.Exception):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)) as watch, pytest.raises(pytest.fail.Exception):
         act(tmp_path)
     assert watch.effects[0].text.startswith(text)
     assert state() == before
@@ -101,14 +101,14 @@ def test_an_effect_in_a_pool_is_stopped(watching):
     Path("cleaner.py").write_text(
         "import os\ndef clean(pool, path): return pool.submit(os.remove, path).exception()"
     )
-    with watching(Watch(guard=Guard.FLUSHES)), ThreadPoolExecutor(1) as pool:
+    with watching(Watch(stops=Stops.FLUSHES)), ThreadPoolExecutor(1) as pool:
         assert isinstance(importlib.import_module("cleaner").clean(pool, KEPT), PermissionError)
     assert KEPT.exists()
 
 
 def test_an_open_connection_stays_guarded_after_the_first_stop(watching):
     with closing(sqlite3.connect("kept/dev.db", isolation_level=None)) as database:
-        with watching(Watch(guard=Guard.EVERYBODY)):
+        with watching(Watch(stops=Stops.ALL_EFFECTS)):
             for target in database, database.cursor(), database:
                 with suppress(pytest.fail.Exception):
                     target.execute("insert into users values (1)")
@@ -120,7 +120,7 @@ def test_an_open_file_is_guarded(watching, mode, buffering):
     before = KEPT.read_bytes()
     with (
         KEPT.open(mode, buffering) as file,
-        watching(Watch(guard=Guard.EVERYBODY)),
+        watching(Watch(stops=Stops.ALL_EFFECTS)),
         pytest.raises(pytest.fail.Exception),
     ):
         file.writelines([b"lost" if "b" in mode else "lost"])
@@ -128,7 +128,7 @@ def test_an_open_file_is_guarded(watching, mode, buffering):
 
 
 def test_a_lookup_of_another_host_is_stopped(watching):
-    with watching(Watch(guard=Guard.EVERYBODY)):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)):
         contacts._audit("socket.getaddrinfo", ("localhost", 80, 0, 0, 0))  # only the event: nothing is sent
         with pytest.raises(pytest.fail.Exception, match=r"connects to mail\.invalid:80"):
             contacts._audit("socket.getaddrinfo", (b"mail.invalid", 80, 0, 0, 0))
@@ -190,7 +190,7 @@ HARMLESS = [
 
 @pytest.mark.parametrize("act", HARMLESS)
 def test_this_is_no_side_effect(watching, tmp_path, act):
-    with watching(Watch(guard=Guard.EVERYBODY, senses_locks=True)) as watch:
+    with watching(Watch(stops=Stops.ALL_EFFECTS, senses_locks=True)) as watch:
         act(tmp_path)
     assert watch.effects == []
 
@@ -219,7 +219,7 @@ def test_the_patches_keep_what_a_test_can_notice(watching, monkeypatch):
 def test_a_descriptor_that_is_already_open_is_guarded(watching):
     descriptor = os.open(KEPT, os.O_WRONLY)
     with (
-        watching(Watch(guard=Guard.EVERYBODY)),
+        watching(Watch(stops=Stops.ALL_EFFECTS)),
         pytest.raises(pytest.fail.Exception, match="writes to kept/file"),
     ):
         os.write(descriptor, b"lost")
@@ -228,7 +228,7 @@ def test_a_descriptor_that_is_already_open_is_guarded(watching):
 
 def test_a_connection_to_another_machine_is_stopped(watching):
     with (
-        watching(Watch(guard=Guard.EVERYBODY)),
+        watching(Watch(stops=Stops.ALL_EFFECTS)),
         pytest.raises(pytest.fail.Exception, match="connects to 192"),
     ):
         contacts._audit("socket.connect", (None, ("192.0.2.1", 443)))  # only the event: nothing is sent
@@ -239,7 +239,7 @@ def test_only_a_write_to_an_emulator_is_stopped_and_only_in_a_rerun(watching, op
     token = other_aws_operation.set(operation)
     for is_rerun in False, True:
         with (
-            watching(Watch(guard=Guard.EVERYBODY, is_rerun=is_rerun)) as watch,
+            watching(Watch(stops=Stops.ALL_EFFECTS, is_rerun=is_rerun)) as watch,
             suppress(pytest.fail.Exception),
         ):
             contacts._audit("socket.connect", (None, ("127.0.0.1", 4566)))
@@ -252,13 +252,13 @@ def test_a_log_handler_that_sends_a_request_is_stopped(watching):
         def emit(self, record):
             subprocess.run(["true"], check=True)
 
-    with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)), pytest.raises(pytest.fail.Exception):
         Pager().handle(logging.makeLogRecord({}))
 
 
 def test_work_for_a_process_is_stopped_but_not_for_a_pool_of_threads(watching):
     jobs = multiprocessing.SimpleQueue()
-    with watching(Watch(guard=Guard.EVERYBODY)):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)):
         with multiprocessing.pool.ThreadPool(1) as pool:
             assert pool.map(abs, [-1]) == [1]
         with pytest.raises(pytest.fail.Exception, match="hands work to another process"):
@@ -280,7 +280,7 @@ def test_a_patched_driver_is_stopped_and_keeps_its_kinds_of_methods(watching, tm
     own = type("Own", (psycopg.Connection,), {})
     assert own.connect() is own
     assert inspect.iscoroutinefunction(psycopg.AsyncConnection.wait)
-    with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception, match="uses psycopg"):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)), pytest.raises(pytest.fail.Exception, match="uses psycopg"):
         own.connect()
 
 
@@ -294,7 +294,7 @@ def test_a_driver_in_c_is_stopped_also_in_a_thread_that_was_started_earlier(watc
             cursor.add(1)
 
     (worker := threading.Thread(target=work)).start()
-    with watching(Watch(guard=Guard.EVERYBODY)):
+    with watching(Watch(stops=Stops.ALL_EFFECTS)):
         go.set()
         worker.join()
     assert not cursor
@@ -306,5 +306,5 @@ def test_a_function_with_a_name_from_an_event_loop_is_guarded(watching):
 
     with socket.socket(type=socket.SOCK_DGRAM) as receiver, socket.socket(type=socket.SOCK_DGRAM) as sender:
         receiver.bind(("127.0.0.1", 0))
-        with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception):
+        with watching(Watch(stops=Stops.ALL_EFFECTS)), pytest.raises(pytest.fail.Exception):
             drain(sender, receiver.getsockname())

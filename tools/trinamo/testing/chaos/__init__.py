@@ -28,7 +28,7 @@ the engine's *orders*. It shares these terms with the engine:
 * A run is *abandoned* if it ends without a result, for example because it blocks.
 * Each site is either examined or *listed*: the summary names it with a `Reason`. The suite's `coverage` keeps that account.
 * A *side effect* is an action that chaos cannot undo, such as sending a mail. A *contact* is a use of a file, a socket, a
-  process or a database, and may be a side effect. A `Watch` records a test's side effects, and its *guard* stops them. The
+  process or a database, and may be a side effect. A `Watch` records a test's side effects, and stops them. The
   user can *allow* an effect. `trinamo.testing.side_effects` has the details.
 
 `hooks.py` is the plugin, and `kinds.py` reads its option and its marker.

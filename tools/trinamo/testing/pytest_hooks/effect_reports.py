@@ -18,7 +18,7 @@ from trinamo.client.control import ControlRefused
 from trinamo.testing.clusters.running import RunningCluster
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders, listed_tests, name_of
 from trinamo.testing.pytest_hooks.marks import allows_effects
-from trinamo.testing.side_effects.watch import Guard, SideEffect, SideEffects, Watch
+from trinamo.testing.side_effects.watch import SideEffect, SideEffects, Stops, Watch
 
 EFFECTS_MAX: Final = 50  # of one test, as on the server
 
@@ -41,11 +41,10 @@ class EffectReporter:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
-        # The guard of a `Watch` stops effects. `senses_locks` also notes whether a request is sent while a lock may be
-        # held.
+        # `senses_locks` also notes whether a request is sent while a lock may be held.
         watch = Watch(
             allows_effects(item),
-            Guard.EVERYBODY if self._is_rerun else Guard.NOBODY,
+            stops=Stops.ALL_EFFECTS if self._is_rerun else Stops.NOTHING,
             is_rerun=self._is_rerun,
             is_made_up=name_of(item) in self._made_up,
             senses_locks=self._is_rerun,

@@ -12,8 +12,8 @@ the whole test instead. It can undo the PutItem, but it cannot take back a mail.
    reports a *contact*: a use of something outside Python's objects, such as a file, a socket, a process or a database.
 2. A *listener* gets the contact, and decides whether it is a *side effect*. The connection is one. A write to a log or to
    `tmp_path` is not, and neither is a request to Trinamo. The `Watch` of the test records the effect with its lines.
-3. Chaos therefore repeats only `save_order`. When the test goes on to `send_receipt`, the watch's *guard* raises an error in
-   place of the connection.
+3. Chaos therefore repeats only `save_order`. When the test goes on to `send_receipt`, the watch raises an error in place of
+   the connection.
 
 A side effect is *allowed* if the user has agreed to repeats of it, with the comment `# chaos: allow effects`, a marker or a
 flag. Even an allowed effect is stopped in a run with *made-up input*, such as an item that chaos has invented. A *flush* is an
