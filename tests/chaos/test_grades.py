@@ -13,7 +13,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.operations import service_of
 from trinamo.repeats.orders import TAKEN_MAX, ending_of
-from trinamo.repeats.stage import request_of
+from trinamo.repeats.performer import request_of
 from trinamo.server.layers.callers import read_sender
 
 HERE, ELSEWHERE = "at=feed.js:3&at=feed.js:9", "at=feed.js:3&at=feed.js:20"

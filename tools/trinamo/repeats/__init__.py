@@ -8,7 +8,7 @@
 *plan*, such as "hold the PutItem of caller A while caller B deposits too", and wants the *run* that results. This package
 makes that run, in one of two ways:
 
-1. If the test framework's *adapter* can make the call again, a *session* gives it an *order* for each caller. A *stage*
+1. If the test framework's *adapter* can make the call again, a *session* gives it an *order* for each caller. A `Performer`
    takes the requests of that *repeat*, applies the plan to them, and records them. The *journal* has logged the items
    that they replaced, and restores those afterward. So every repeat finds a balance of 0.
 2. Otherwise the whole test runs again for each plan. That is a *rerun*, and its record is a *trace*. Nobody can make a
@@ -20,7 +20,7 @@ comes from: its test, its call and its lines of code. A *layer* sees each reques
 `trinamo.chaos` defines *site*, *path*, *check* and *subject*.
 
     journal      an undo log of the items that requests write
-    stage        applies a plan of `trinamo.chaos` to the requests of one call
+    performer    applies a plan of `trinamo.chaos` to the requests of one call
     sessions     examines a call that an adapter can repeat, with calls of other tests as `partners`
     subjects     does so for an adapter in another process, by `orders` and the control routes of chaos
     effects      takes the side effects that such an adapter reports

@@ -17,7 +17,7 @@ import attrs
 from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Request, Run, items_written
 from trinamo.gateway.http.protocol import ApiRequest, Handle
-from trinamo.repeats.stage import Stage
+from trinamo.repeats.performer import Performer
 
 _SEPARATOR: Final = re.compile(r"""([#|/@ '"])""")
 """Splits a composite string, such as `USER#id`, into parts that are translated one by one."""
@@ -58,9 +58,9 @@ class Replay:
                     # The first translation of a string stays, also if it maps the string to itself.
                     self._names.setdefault(was, now)
 
-    async def play(self, stage: Stage) -> None:
+    async def play(self, performer: Performer) -> None:
         """Send the requests as caller B. Abandon the run if a real caller might have gone another way."""
-        run = stage.run
+        run = performer.run
         run.simulates_b = True  # this B takes no lock outside DynamoDB, which the rules allow for
         for recorded in self.requests:
             parameters, table = self._translated(recorded.parameters), recorded.accesses[0].table
@@ -74,7 +74,7 @@ class Replay:
                 region=region,
                 background=True,  # no client has sent it, so the server neither counts nor throttles it
             )
-            await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
+            await performer.answer(self._handle, sent, recorded.sender._replace(caller="B"))
             request = run.requests[-1]
             if has_other_outcome(request, recorded) or sees_writes_of_a(request, run):
                 # If A has written, it may hold a lock for which a real B would wait.

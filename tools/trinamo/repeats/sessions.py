@@ -2,7 +2,7 @@
 
 For each plan that the engine yields, a `Session` does this:
 
-1. It notes the journal's position, and sets up a `Stage` with the plan.
+1. It notes the journal's position, and sets up a `Performer` with the plan.
 2. It gives the adapter an `Order` for caller A, and one for caller B if the plan has a second caller. The adapter passes
    the requests of these calls to `Session.answer`.
 3. It undoes the writes, and sends the recorded run to the engine.
@@ -31,7 +31,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.partners import ReplayedPartner
-from trinamo.repeats.stage import Stage, history_of
+from trinamo.repeats.performer import Performer, history_of
 
 EXTRA_REQUESTS_MAX: Final = 60  # beyond three times the usual number; a loop may poll for a lock
 FIRST_REQUESTS_MAX: Final = 2_000  # while the usual number is unknown
@@ -79,7 +79,7 @@ class Session:
         self._began_at = journal.now()
         self._epoch = journal.epoch
         self._usual_requests = None if subject.original is None else len(subject.original)
-        self._stage: Stage | None = None
+        self._performer: Performer | None = None
         self._latest: tuple[Handle, ApiRequest] | None = None
         """The latest request of a repeat. A replayed caller B borrows its handle and its credentials."""
         self._answering: set[trio.Event] = set()
@@ -101,20 +101,20 @@ class Session:
 
     async def answer(self, handle: Handle, request: ApiRequest, sender: Sender) -> bytes | ApiError:
         """Respond to a request of a repeated call. One that comes after the end of its run has no effect."""
-        if self._stage is None or self._stage.run.abandoned:
+        if self._performer is None or self._performer.run.abandoned:
             return outage()
         self._latest = handle, request
         self._answering.add(done := trio.Event())
         try:
-            return await self._stage.answer(handle, request, sender)
+            return await self._performer.answer(handle, request, sender)
         finally:
             self._answering.remove(done)
             done.set()
 
     def abandon(self, reason: Reason | str) -> None:
         """Give up the run in progress, for example because another thread has sent a request."""
-        if self._stage is not None:
-            self._stage.run.abandoned = reason
+        if self._performer is not None:
+            self._performer.run.abandoned = reason
 
     async def _run(self, plan: Plan) -> Run:
         """Make the run of a plan, and undo it. A new epoch of the journal means that the tables can no longer be
@@ -129,7 +129,7 @@ class Session:
                 await journal.rewind(plan.position)
             run = await self._make_calls(plan)
         finally:
-            self._stage = None
+            self._performer = None
             for done in list(self._answering):  # the call has not waited for these requests
                 await done.wait()
             with suppress(ApiError):  # the call has deleted the table
@@ -141,11 +141,11 @@ class Session:
         return run
 
     async def _make_calls(self, plan: Plan) -> Run:
-        """Make the calls of A and B. A caller B that runs in the middle of A is started by the stage."""
+        """Make the calls of A and B. A caller B that runs in the middle of A is started by the performer."""
         number, second = next(_numbers), plan.second
         call_b = second and partial(self._call, number, plan, "B", second.partner, second.arguments)
         # The salt gives each run its own transaction tokens. `on_pause` runs B if the plan holds a request of A.
-        stage = self._stage = Stage(
+        performer = self._performer = Performer(
             self._journal, plan, began_at=self._began_at, salt=str(number), on_pause=call_b
         )
         if second and call_b and second.when == "before":
@@ -153,18 +153,18 @@ class Session:
         await self._call(number, plan, "A", plan.first, plan.arguments)
         if second and call_b and second.when == "after":
             await call_b()
-        return stage.run
+        return performer.run
 
     async def _call(self, number: int, plan: Plan, caller: str, partner: int | None, edits: Edits) -> None:
         """Make the call of one caller: the examined call, or else the `partner`. `number` identifies the run."""
-        if self._stage is None or (run := self._stage.run).abandoned:
+        if self._performer is None or (run := self._performer.run).abandoned:
             return
         if partner is not None and (partner_call := self.call.subject.partners[partner]).is_replayed:
             assert self._latest is not None  # the control runs have sent requests
             # A has a result only once its call has ended.
             is_after_a = "A" in run.results
             await ReplayedPartner(*self._latest, partner_call.requests).play(
-                self._stage, is_after_a=is_after_a
+                self._performer, is_after_a=is_after_a
             )
             return
         usual_count = self._usual_requests

@@ -29,8 +29,8 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.repeats.journal import Entry, Journal
 from trinamo.repeats.mocked.exchanges import WRAPPED, Exchange, plain_response
 from trinamo.repeats.mocked.validation import error_of
+from trinamo.repeats.performer import parsed, request_of
 from trinamo.repeats.sessions import Order, Session
-from trinamo.repeats.stage import parsed, request_of
 
 PAGED: Final = ("Query", "Scan")
 BATCHED: Final = ("BatchGetItem", "BatchWriteItem")

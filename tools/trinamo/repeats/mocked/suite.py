@@ -29,7 +29,7 @@ from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange, wit
 from trinamo.repeats.mocked.provenance import OwnPart, is_placeholder, own_parts
 from trinamo.repeats.mocked.replay import BATCHED, PAGED, made_up_schema
 from trinamo.repeats.mocked.validation import error_of, is_made_up
-from trinamo.repeats.stage import request_of
+from trinamo.repeats.performer import request_of
 
 EXCHANGES_MAX: Final = 200  # of one call
 

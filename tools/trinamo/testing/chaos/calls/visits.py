@@ -4,7 +4,7 @@ The cluster gives each request to `Visits.answer`, with the stack that has sent 
 belong to one visit.
 
 The ordinary run has no journal, and only notes the requests and their responses. A hidden run has one, so that chaos can
-undo the test's earlier writes for a race or a stale read. A `Stage` then sends the requests of each visit, and records them
+undo the test's earlier writes for a race or a stale read. A `Performer` then sends the requests of each visit, and records them
 in it.
 """
 
@@ -23,7 +23,7 @@ from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
-from trinamo.repeats.stage import Stage, parsed, request_of
+from trinamo.repeats.performer import Performer, parsed, request_of
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
@@ -39,7 +39,7 @@ class Visit:
     name: Name
     function: CodeType
     first: SdkCall
-    stage: Stage | None
+    performer: Performer | None
     """Records its requests together with the items that they change. It is None in a run without a journal."""
     requests: list[Request]
     may_set_up_once: bool = False
@@ -94,8 +94,8 @@ class Visits:
                 return await self._journal.record(sender_of(call), handle, sent)
             return await self._answer_test_code(call, handle, sent)
         visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call)
-        if visit.stage is not None:
-            return await visit.stage.answer(handle, sent, sender_of(call))
+        if visit.performer is not None:
+            return await visit.performer.answer(handle, sent, sender_of(call))
         self.modules |= {id(line.globals): line.globals for line in call.stack.lines if not line.in_test}
         visit.requests.append(request := request_of(sent, sender_of(call)))
         answer = await handle(sent)
@@ -118,9 +118,14 @@ class Visits:
         return answer
 
     def _begin(self, entry: FrameType, first: SdkCall) -> Visit:
-        name, stage = self.next_name(first.stack), None if self._journal is None else Stage(self._journal)
+        name, performer = (
+            self.next_name(first.stack),
+            None if self._journal is None else Performer(self._journal),
+        )
         self._counts[name[0]] += 1
-        self.by_entry[entry] = Visit(name, entry.f_code, first, stage, stage.run.requests if stage else [])
+        self.by_entry[entry] = Visit(
+            name, entry.f_code, first, performer, performer.run.requests if performer else []
+        )
         return self.by_entry[entry]
 
 

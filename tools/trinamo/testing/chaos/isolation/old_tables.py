@@ -13,8 +13,7 @@ from trinamo.model.requests.errors import ApiError
 
 
 class OldTables:
-    """Handles each CreateTable of both passes. A *stage* is one round of the second pass, which has several under a time
-    budget."""
+    """Handles each CreateTable of both passes."""
 
     def __init__(self) -> None:
         self._stage: int | None = None

@@ -7,7 +7,7 @@ This package drives the parent's example, `test_deposit`, through pytest:
    reports, the note, and the *choice*: the calls that are *candidates* for an examination. While the second pass may still add
    to its note, the test is *open*.
 2. `second_pass` plans a *step* for each test with candidates. A step is *due* unless similar calls of other tests have been
-   examined by then. With a time budget, the behaviors are divided into *stages*, and a test has a step in each stage.
+   examined by then. With a time budget, a test has a step in each stage.
 3. `hidden_runs` performs a step. It makes a further attempt, in which `deposit` is repeated. For the sites that no repeat
    covers, it then makes reruns. At the end, `second_pass` publishes the reports.
 

@@ -21,7 +21,7 @@ from trinamo.chaos.records.writes import claims_keys, is_relative
 from trinamo.faults.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.repeats.stage import request_of
+from trinamo.repeats.performer import request_of
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.senders import SdkCall
