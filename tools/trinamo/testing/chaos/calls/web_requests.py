@@ -2,7 +2,7 @@
 
 A view uses up its request: after it has read the body, the stream is at its end. A `Snapshot` could rewind that stream, but it
 does not look into the objects of libraries. So this module searches the objects of the web frameworks, and gives the snapshot
-their *parts*.
+their state.
 """
 
 from collections import deque
@@ -15,7 +15,7 @@ from typing import Any, Final
 from trinamo.testing.patches.web_frameworks import has_body, record_body, uploads_of
 from trinamo.testing.side_effects.objects import Snapshot
 
-PARTS_MAX: Final = 2_000
+OBJECTS_MAX: Final = 2_000
 
 _ASGI_REQUESTS: Final = ("starlette.requests",)
 _REQUESTS: Final = (
@@ -24,7 +24,7 @@ _REQUESTS: Final = (
     "django.http.request",
     "rest_framework.request",
 )
-_PARTS: Final = (
+_STATE_MODULES: Final = (
     *_REQUESTS,
     "flask.ctx",
     "werkzeug.datastructures",
@@ -48,13 +48,13 @@ class WebRequest:
     """The objects of Flask, Django or Starlette that a call gets as arguments or through context variables."""
 
     def __init__(self, arguments: Iterable[Any], context: Context) -> None:
-        self.parts: list[Any] = []
+        self.state: list[Any] = []
         """The attribute dicts, containers and streams for a `Snapshot`."""
         self._requests: list[Any] = []
         """The request objects whose body can be read again."""
-        waiting = deque([*(each for each in context.values() if _is_from(each, _PARTS)), *arguments])
+        waiting = deque([*(each for each in context.values() if _is_from(each, _STATE_MODULES)), *arguments])
         seen: set[int] = set()
-        while waiting and len(seen) < PARTS_MAX:
+        while waiting and len(seen) < OBJECTS_MAX:
             if id(value := waiting.popleft()) not in seen:
                 seen.add(id(value))
                 waiting.extend(self._visit(value))
@@ -65,9 +65,9 @@ class WebRequest:
         if kind in (list, tuple):
             return list(value)
         if kind in (BytesIO, BufferedRandom):
-            self.parts.append(value)
+            self.state.append(value)
         found = list(dict.values(value)) if issubclass(kind, dict) else []
-        if not _is_from(value, _PARTS):
+        if not _is_from(value, _STATE_MODULES):
             return found
         attributes = getattr(value, "__dict__", {})
         # An ASGI body is no stream, but a series of messages. `record_body` keeps them, so that each repeat can receive
@@ -79,7 +79,7 @@ class WebRequest:
             if not _can_rewind_body(value):  # the request must keep what the first repeat parses
                 return list(attributes.values())
             self._requests.append(value)
-        self.parts.append(attributes)
+        self.state.append(attributes)
         return [*found, *attributes.values()]
 
     @contextmanager
@@ -89,7 +89,7 @@ class WebRequest:
         What it parses is discarded, so that it does not count as data that the call has kept. Those uploads are closed here,
         because the framework closes only the uploads of the test's own call.
         """
-        files = [each for each in self.parts if type(each) is BufferedRandom]
+        files = [each for each in self.state if type(each) is BufferedRandom]
         attributes = Snapshot(map(vars, [*self._requests, *files]))
         unparsed = [each for each in self._requests if not uploads_of(each)]
         # An attribute of the instance hides the method `close`. `attributes.restore` removes it again.
