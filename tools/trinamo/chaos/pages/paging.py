@@ -212,8 +212,8 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
         is_unclear |= split_run.result.failed and whole_run.result.failed
         if len(split_run.requests) > len(whole_run.requests):  # it continues until it has found what it needs
             return False
-        # `kept` counts the changes to the program's objects, in which the call may collect the items.
-        does_less = _work(split_run) < _work(whole_run) or split_run.result.kept < whole_run.result.kept
+        collects_less = split_run.result.state_changes < whole_run.result.state_changes
+        does_less = _work(split_run) < _work(whole_run) or collects_less
         if does_less or (yield from call.compare(split, whole)):
             return True
     # Its requests may fail for items that do not exist. So it is enough that it sends them.

@@ -52,7 +52,7 @@ class Result:
     """Whether the code has attached another error to its own."""
     messages: Sequence[Any] = attrs.field(default=(), converter=_unpacked)
     """The requests to other AWS services, except reads. Each has a `service`, an `operation` and `parameters`."""
-    kept: int = 0
+    state_changes: int = 0
     """Counts the changes to the program's objects, such as a cursor that is stored in an attribute."""
     taken: frozenset[Origin] | None = None
     """The requests from whose response the code has read a cursor or unprocessed items. None if the adapter cannot tell."""

@@ -38,11 +38,10 @@ _INVALID: Final = ("ParamValidationError", "ValidationException", "Serialization
 def result_of(value: Any) -> Result:
     """Return the result for a returned value.
 
-    `kept` is a measure of the data that a call leaves in objects. The engine compares it between runs, for example to see
-    whether a cursor was stored. It counts all attributes that are set, because even a private one may keep a cursor.
+    `state_changes` counts all attributes that are set, because even a private one may keep a cursor.
     """
     return Result(
-        plain(value), kept=sum(each is not None for each in getattr(value, "__dict__", {}).values())
+        plain(value), state_changes=sum(each is not None for each in getattr(value, "__dict__", {}).values())
     )
 
 
