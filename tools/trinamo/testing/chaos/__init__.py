@@ -13,7 +13,7 @@ This test passes, although two concurrent deposits can lose money. Chaos finds t
 3. The first repeats are *control runs*, in which nothing is disturbed. They must send the same requests as the ordinary run.
    Each later run has a disturbance of one *kind*, or *behavior*, such as `race` or `stale_reads`. For a race, *caller* A
    waits between its read and its write, while caller B makes a whole deposit. The balance is then 10 and not 20.
-4. The test's reports have been *held* back since the first pass. They are now published with a *note*, a dict that says what
+4. The test's reports have been *held* back since the first pass. They are now published with a `Note`, which says what
    chaos did to the test. The note has the *finding*, which fails the test.
 
 If a call cannot be repeated alone, for example because a trigger makes it, chaos makes *reruns* of the whole test instead.

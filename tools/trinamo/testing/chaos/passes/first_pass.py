@@ -13,7 +13,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 from itertools import count
-from typing import Any
 
 import pytest
 
@@ -36,6 +35,7 @@ from trinamo.testing.chaos.passes.watched import Start, WatchedTest, own_finding
 from trinamo.testing.chaos.repeating.examination import ChaosProcess
 from trinamo.testing.chaos.repeating.numbered import Numbered
 from trinamo.testing.chaos.reports.report import finding_of
+from trinamo.testing.chaos.reports.summary import Note
 from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.clusters.used import on_read
 from trinamo.testing.patches.rerunfailures import run_with_reruns
@@ -104,7 +104,7 @@ class FirstPass:
             self._tap.test = self._tap.visits = test.attempts.diverted = None
         return test
 
-    def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
+    def note_for_self_repeating(self, item: pytest.Function) -> Note:
         """Return the note for a test that Hypothesis or the marker `flaky` has run. Its calls are listed, and not repeated."""
         visits, self._tap.visits = self._tap.visits or Visits(), None
         self._choose(item, visits, Reason.REPEATS_ITSELF)
@@ -150,12 +150,12 @@ class FirstPass:
         # A numbered run has had its disturbance already, so it needs no second pass.
         uses_real_tables = is_called and test.sends and not is_numbered
         if uses_real_tables and reason:
-            test.note["reason"] = reason.value  # xdist sends the note, and takes only built-in types
+            test.note["reason"] = reason.value
             self._choose(test.item, visits, reason)
         test.has_failed = outcome.failed
         if is_called:
             # A held report shares the note, so that the second pass can add to it. A failure is published now, with a copy.
-            note = dict(test.note) if outcome.failed else test.note
+            note = test.note.copy() if outcome.failed else test.note
             setattr(outcome.reports[-1], NOTE, note)
         if outcome.failed or not (uses_real_tables or mocks):
             test.release()  # while the fixtures are alive, as --pdb needs

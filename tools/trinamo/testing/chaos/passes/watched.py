@@ -1,7 +1,7 @@
 """What the first pass hands to the second about a test."""
 
 from collections import defaultdict
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import attrs
 import pytest
@@ -15,6 +15,7 @@ from trinamo.testing.chaos.isolation.collected import CollectedValues
 from trinamo.testing.chaos.mocks.mock_visits import MockedCall
 from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.reports.deployed import LocalTables
+from trinamo.testing.chaos.reports.summary import Note
 from trinamo.testing.patches.event_loops import can_get_event_loop
 from trinamo.testing.side_effects.watch import Watch
 
@@ -43,8 +44,7 @@ class WatchedTest:
     """The reports of a test that has passed, and that a finding may still fail."""
     is_open: bool = False
     """Whether the second pass may add to its `note`."""
-    note: dict[str, Any] = attrs.Factory(dict)
-    """What chaos did to the test, such as "examined", the "reason" for not examining it, and the "findings"."""
+    note: Note = attrs.Factory(Note)
     choice: Choice = attrs.Factory(Choice)
     mocked: list[MockedCall] = attrs.Factory(list)
     """The mocked calls that are worth repeating."""
