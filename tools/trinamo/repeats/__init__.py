@@ -4,20 +4,18 @@
         table.put_item(Item={"id": "ann", "balance": 0})
         deposit(table, "ann", 10)                # a GetItem, and then a PutItem
 
-`deposit` is a *call* from the test into the code under test. The engine, `trinamo.chaos`, does no I/O: it yields a
-*plan*, such as "hold the PutItem of caller A while caller B deposits too", and wants the *run* that results. This package
-makes that run, in one of two ways:
+The engine, `trinamo.chaos`, does no I/O: it yields a plan, such as "hold the PutItem of caller A while caller B deposits
+too", and wants the run that results. This package makes that run, in one of two ways:
 
-1. If the test framework's *adapter* can make the call again, a *session* gives it an *order* for each caller. A `Performer`
-   takes the requests of that *repeat*, applies the plan to them, and records them. The *journal* has logged the items
+1. If the test framework's adapter can make the call again, a *session* gives it an *order* for each caller. A `Performer`
+   takes the requests of that repeat, applies the plan to them, and records them. The *journal* has logged the items
    that they replaced, and restores those afterward. So every repeat finds a balance of 0.
 2. Otherwise the whole test runs again for each plan. That is a *rerun*, and its record is a *trace*. Nobody can make a
    second call then, so caller B is a *replay* of the requests that the call sent in an earlier run.
 
-The *ordinary* run is the one that the user asked for. A *control* run repeats it without a disturbance, and the first of
-those is the *usual* run. A *partner* is another call that can be a caller of a race. A *sender* describes where a request
-comes from: its test, its call and its lines of code. A *layer* sees each request of the server before the database does.
-`trinamo.chaos` defines *site*, *path*, *check* and *subject*.
+A *partner* is another call that can be a caller of a race. A *sender* describes where a request comes from: its test, its
+call and its lines of code. A *layer* sees each request of the server before the database does. `trinamo.chaos` defines call,
+ordinary run, usual run and the other shared terms.
 
     journal      an undo log of the items that requests write
     performer    applies a plan of `trinamo.chaos` to the requests of one call

@@ -1,6 +1,6 @@
 """Disturbances that change the pages of one read, and the experiments that the rules about pages share.
 
-A cursor is *ignored* if no request continues at it, and the call does the same without it. Code that returns the cursor, keeps it,
+A cursor is ignored if no request continues at it, and the call does the same without it. Code that returns the cursor, keeps it,
 or raises an error because of it does something else. `remainders.py` says when an ignored cursor is dropped for certain.
 """
 

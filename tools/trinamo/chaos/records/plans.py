@@ -3,7 +3,7 @@
 A plan is a hashable value, so checks that ask for equal plans share their runs.
 
 A disturbance stands between the client and the database, but does no I/O. For each request, its `respond` is a generator
-that yields *steps* for the server: `Perform`, `Ask` or `Interfere`. It gets the database's response to each step, and
+that yields steps for the server: `Perform`, `Ask` or `Interfere`. It gets the database's response to each step, and
 returns the response for the client. So `return (yield Perform())` leaves a request undisturbed.
 """
 

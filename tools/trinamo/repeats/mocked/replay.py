@@ -3,7 +3,7 @@
 The mock itself is not called again. It would return its first page for every cursor, or run out of responses. In its
 place:
 
-1. Each request of a repeat gets the response of the most similar recorded request, which is its *model*.
+1. Each request of a repeat gets the response of the most similar recorded request, which is its model.
 2. A request that continues at a cursor which chaos has made up gets an empty last page.
 3. The rules need a schema to vary a response, and a mock has none. So `made_up_schema` guesses one.
 """

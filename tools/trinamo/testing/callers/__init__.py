@@ -8,7 +8,7 @@
 2. `lines` classifies each frame of that stack. It is *test code*, such as tests, fixtures and their helpers, or a library, or the
    *code under test*, which is the rest of the project.
 3. `stacks` keeps the project's lines. The frame of `withdraw` is the *entry*: the one in which the test has entered the code under
-   test. The two requests with that entry belong to one *call*. The test's own PutItem has no entry, so it is not examined.
+   test. The two requests with that entry belong to one call. The test's own PutItem has no entry, so it is not examined.
 4. The request arrives in the cluster's thread. There, chaos or the adviser looks up the `SdkCall` by its parameters.
 
 Chaos later *repeats* the call with *behaviors* that AWS may show, such as a stale read or a short page. A *caller* is the party that

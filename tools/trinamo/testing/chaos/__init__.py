@@ -4,32 +4,25 @@
         table.put_item(Item={"id": "a", "balance": 0})
         assert deposit(table, "a", 10) == 10  # reads the item with GetItem, and writes the sum with PutItem
 
-This test passes, although two concurrent deposits can lose money. Chaos finds that in two *passes* over the tests:
+This test passes, although two concurrent deposits can lose money. The *engine*, `trinamo.chaos`, decides which runs to make,
+and judges them. Its docstring defines call, ordinary run, usual run and the other shared terms. This package only records calls,
+and makes them on the engine's orders, in two *passes* over the tests:
 
-1. In the *first pass*, the test runs as usual. That is its *ordinary run*. Chaos only records that the test makes one *call*
-   into the code under test, with two requests. The call's *entry* is its first frame, here that of `deposit`.
+1. The *first pass* is the ordinary run. Chaos only records that the test makes one call, with two requests.
 2. In the *second pass*, after the last test, the test runs again. pytest gets no report of this *hidden run*. Chaos pauses the
-   test at the entry, and *examines* the call: it makes the call many times, and undoes the writes of each such *repeat*.
-3. The first repeats are *control runs*, in which nothing is disturbed. They must send the same requests as the ordinary run.
-   Each later run has a disturbance of one *kind*, or *behavior*, such as `race` or `stale_reads`. For a race, *caller* A
-   waits between its read and its write, while caller B makes a whole deposit. The balance is then 10 and not 20.
+   test at the entry, and *examines* the call: it makes the call many times, and undoes the writes of each repeat.
+3. The first repeats are control runs. Each later run has a disturbance of one kind, or *behavior*, such as `race` or
+   `stale_reads`. For a race, caller A waits between its read and its write, while caller B makes a whole deposit. The balance is
+   then 10 and not 20.
 4. The test's reports have been *held* back since the first pass. They are now published with a `Note`, which says what
-   chaos did to the test. The note has the *finding*, which fails the test.
+   chaos did to the test. The note has the finding, which fails the test.
 
 If a call cannot be repeated alone, for example because a trigger makes it, chaos makes *reruns* of the whole test instead.
 
-The *engine*, `trinamo.chaos`, decides which runs to make, and judges them. This package only records calls, and makes them on
-the engine's *orders*. It shares these terms with the engine:
-
-* A *site* is an operation with the project's lines that lead to it. The *path* of a call is the set of its sites and errors.
-* A `Subject` describes one call to the engine. The `Suite` holds what the engine knows about all calls, and the findings.
-* The *usual* run is the undisturbed one with which the others are compared. *Made-up* input is data that chaos has invented.
+* The `Suite` holds what the engine knows about all calls, and the findings.
 * The *journal* is an undo log of the items that requests write. A change of tables cannot be undone, and begins a new *epoch*.
-* A run is *abandoned* if it ends without a result, for example because it blocks.
 * Each site is either examined or *listed*: the summary names it with a `Reason`. The suite's `coverage` keeps that account.
-* A *side effect* is an action that chaos cannot undo, such as sending a mail. A *contact* is a use of a file, a socket, a
-  process or a database, and may be a side effect. A `Watch` records a test's side effects, and stops them. The
-  user can *allow* an effect. `trinamo.testing.side_effects` has the details.
+* A side effect is an action that chaos cannot undo, such as sending a mail. `trinamo.testing.side_effects` has its terms.
 
 `hooks.py` is the plugin, and `kinds.py` reads its option and its marker.
 

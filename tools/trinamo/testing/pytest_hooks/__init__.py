@@ -19,8 +19,8 @@
 The cluster normally runs in pytest's process. With the setting `dynamodb_endpoint`, or under `trinamo run`, the tests use a
 *running server* instead. There they may get a *sandbox*, which is an access key with its own copy of the tables.
 
-Chaos and the adviser are the *finders*. They look for bugs in the *code under test*, which is the project without its tests. A
-*call* is one entry from a test into that code. `trinamo run --chaos` starts pytest several times, and each start is an *execution*.
+Chaos and the adviser are the *finders*. They look for bugs in the *code under test*, which is the project without its tests.
+`trinamo run --chaos` starts pytest several times, and each start is an *execution*.
 
 With pytest-xdist, *workers* run the tests, and the *controller* prints the summary. So many classes here write their results
 to `workeroutput` in `pytest_sessionfinish`, and merge them in `pytest_testnodedown`.

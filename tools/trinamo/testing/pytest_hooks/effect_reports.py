@@ -1,7 +1,7 @@
 """Tells `trinamo run --chaos` the side effects of each test, and stops them in its reruns (docs/design/adapters.md).
 
-A *side effect* is an action that chaos cannot undo, such as writing a file or starting a process. In the first execution of
-pytest, the effects are only reported, so that chaos knows what it must not repeat. A *rerun* is a later execution, in which the
+A side effect is an action that chaos cannot undo, such as writing a file or starting a process. In the first execution of
+pytest, the effects are only reported, so that chaos knows what it must not repeat. A rerun is a later execution, in which the
 server disturbs the requests. The code may then take another path, so its effects are also stopped.
 """
 

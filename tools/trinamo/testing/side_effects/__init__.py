@@ -4,9 +4,8 @@
         save_order(table, "o1")    # sends a PutItem
         send_receipt(table, "o1")  # sends a GetItem, and then connects to a mail server
 
-Chaos first runs the test as usual, which is the *ordinary run*. Later it runs the test again, and makes a *call* from the test
-into the code under test many times. Each of these is a *repeat*. If a call cannot be repeated alone, chaos makes *reruns* of
-the whole test instead. It can undo the PutItem, but it cannot take back a mail. This package keeps it from sending more mails:
+After the ordinary run, chaos repeats a call many times, or reruns the whole test (`trinamo.chaos` has these terms). It can undo
+the PutItem, but it cannot take back a mail. This package keeps it from sending more mails:
 
 1. Just before `send_receipt` connects, a *sensor* notices it. A sensor is an audit hook, a patch or a profile function. It
    reports a *contact*: a use of something outside Python's objects, such as a file, a socket, a process or a database.
@@ -16,7 +15,7 @@ the whole test instead. It can undo the PutItem, but it cannot take back a mail.
    the connection.
 
 A side effect is *allowed* if the user has agreed to repeats of it, with the comment `# chaos: allow effects`, a marker or a
-flag. Even an allowed effect is stopped in a run with *made-up input*, such as an item that chaos has invented. A *flush* is an
+flag. Even an allowed effect is stopped in a run with made-up input, such as an item that chaos has invented. A *flush* is an
 effect that could send what a repeat has left in a library's buffer. A *phase* is the setup, the call or the teardown of a test.
 *Native code* is code in C or a similar language. Its writes raise no audit event, so they can only be found afterward.
 

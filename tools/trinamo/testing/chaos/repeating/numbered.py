@@ -1,6 +1,6 @@
 """`--dynamodb-chaos-only=NAME:NUMBER` shows a behavior at one place of the ordinary run, for a debugger. It compares no runs.
 
-A *place* is an operation with the lines that send it. The places that the behavior fits are numbered from 1, in the order in
+A place is an operation with the lines that send it. The places that the behavior fits are numbered from 1, in the order in
 which the test reaches them. So `short_pages:2` shortens the pages at the second place with a Query or Scan.
 
 `Chaos.perform` sends a request, with a behavior or without one, and says whether it has disturbed anything. The behaviors
