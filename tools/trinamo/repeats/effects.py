@@ -105,8 +105,7 @@ class EffectLog:
             if self._count < EFFECTS_MAX:
                 self.names.add(name[:TEXT_SIZE_MAX])
                 kept = self._by_name.setdefault(as_field(name), [])
-            # The limit is for each combination of flags, so that many allowed effects cannot crowd out a forbidden
-            # one.
+            # The limit is for each combination of flags, so that many allowed effects cannot crowd out a forbidden one.
             similar = sum(_kind_of(each) == _kind_of(effect) for each in kept)
             if effect not in kept and similar < SAME_KIND_MAX:
                 kept.append(effect)

@@ -65,8 +65,7 @@ class Journal:
         if changes_tables(request.operation) or (len(self.entries) >= ENTRIES_MAX and not self.is_pinned):
             self.begin_epoch()
         elif parts:
-            # For PartiQL, `before` may have a whole table. Add the rows that are new, and keep only those that have
-            # changed.
+            # For PartiQL, `before` may have a whole table. Add the rows that are new, and keep only those that have changed.
             if any(part.statement for part in parts):
                 after = await self._rows(parts)
                 before = {id_: Row(row.key, None) for id_, row in after.items()} | before

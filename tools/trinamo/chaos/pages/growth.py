@@ -28,8 +28,7 @@ def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) 
     Orders of 500 bytes that the code adds are likely to fill a page. Roles of 30 bytes, or a table that only the tests fill, are not.
     """
     read = verdict.request
-    # `pages_read` counts the pages that the code reads. The test's own items already exceed one, so no estimate is
-    # needed.
+    # `pages_read` counts the pages that the code reads. The test's own items already exceed one, so no estimate is needed.
     if _has_filled_a_page(read) and pages_read == 1:
         return attrs.evolve(verdict, text=f"{verdict.text}. The page also has a cursor without chaos")
     added = [each for each in _added_items(call, read) if _belongs_to(read, each)]

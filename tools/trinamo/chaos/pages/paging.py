@@ -93,8 +93,7 @@ class Pages:
     likeness: Likeness = Likeness.OTHER_KEY
 
     def respond(self, request: Request, run: Run) -> Steps:
-        # The first request builds all pages from its real response. The run's `memory` keeps them for the later
-        # requests.
+        # The first request builds all pages from its real response. The run's `memory` keeps them for the later requests.
         if request.address == self.address:
             request.answer = real = yield Perform()
             if isinstance(real, ApiError):
@@ -175,8 +174,7 @@ def ignores_cursor(call: ExaminedCall, pages: Pages) -> Trial[bool]:
     served = pages.served((yield from call.run(Plan(pages))))
     if served is None or served == len(pages.layout):
         return False
-    # Without the result, chaos cannot see a returned cursor. `resumed` has the sites that some test has continued
-    # at one.
+    # Without the result, chaos cannot see a returned cursor. `resumed` has the sites that some test has continued at one.
     if not call.knows_results and served == 1 and pages.address.site in call.suite.resumed:
         return False  # some test has got the cursor, and has come back with it
     without_cursor = attrs.evolve(pages, layout=pages.layout[:served])
@@ -222,8 +220,7 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
 
 def acts_on_each_item(call: ExaminedCall, read: Request) -> Trial[bool]:
     """Whether one more item on the page makes the call read or write more."""
-    # Compare one page without the filler 1 and with it. In an empty range, the filler 2 stands in for the real
-    # items.
+    # Compare one page without the filler 1 and with it. In an empty range, the filler 2 stands in for the real items.
     first = REAL if read.found else 2
     fewer = call.usual if read.found else (yield from call.run(Plan(Pages(read.address, ((first,),)))))
     return _work((yield from call.run(Plan(Pages(read.address, ((first, 1),)))))) > _work(fewer)

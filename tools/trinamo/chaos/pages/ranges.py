@@ -99,8 +99,7 @@ def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
         ]
         name = names.get(paths[0], paths[0]) if paths else ""
         if name in cursor_attributes(read) and values and values[0]:
-            # A comparison has an operator, and a function call has a name. The remaining form of a key condition is
-            # BETWEEN.
+            # A comparison has an operator, and a function call has a name. The remaining form of a key condition is BETWEEN.
             test = getattr(term, "operator", None) or getattr(term, "function", "between")
             yield name, str(test), values[0]
 

@@ -61,8 +61,7 @@ def locking_of(call: ExaminedCall, write: Request) -> Trial[Locking]:
     """
     if not may_lock(write):
         return Locking.NONE
-    # Caller B makes the same call, first before A, and then while A's write is held. A run is None if a caller
-    # keeps waiting.
+    # Caller B makes the same call, first before A, and then while A's write is held. A run is None if a caller keeps waiting.
     serial = yield from call.run_if_it_ends(Plan(second=Second("before")))
     raced = yield from call.run_if_it_ends(Plan(second=Second(write.address)))
     # The later call may write from another line, since the item has a version by then.

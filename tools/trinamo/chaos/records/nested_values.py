@@ -36,12 +36,10 @@ def with_part(value: Tree, keys: Sequence[str], part: Tree) -> Tree:
     if keys:
         inner = members(value)
         part = {"M": inner | {keys[0]: with_part(inner.get(keys[0], {}), keys[1:], part)}}
-    # `opened` returns another object only for a JSON string. The new content of such a string is encoded again
-    # below.
+    # `opened` returns another object only for a JSON string. The new content of such a string is encoded again below.
     if opened(value) is value:
         return part
-    # `untyped` takes an item, so the value is wrapped in one. `float` encodes the numbers that it returns as
-    # Decimals.
+    # `untyped` takes an item, so the value is wrapped in one. `float` encodes the numbers that it returns as Decimals.
     return {"S": orjson.dumps(untyped({"": part})[""], default=float).decode()}
 
 

@@ -73,8 +73,7 @@ class Result:
         if isinstance(value, list) and len(value) in (2, 3) and not isinstance(value[0], int):
             is_view = isinstance(value[1], int)  # a view of Flask returns a body and a status
             candidates = [value[1]] if is_view else []
-        # A status may be a number or a string. A field such as `status` may also hold something else, such as
-        # "open".
+        # A status may be a number or a string. A field such as `status` may also hold something else, such as "open".
         texts = (str(each) for each in candidates)
         numbers = (int(each) for each in texts if len(each) == 3 and each.isdecimal())
         return next((each for each in numbers if 200 <= each < 600), None)

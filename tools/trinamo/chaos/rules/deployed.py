@@ -23,8 +23,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     audit = call.suite.audit
     # `audit.kinds` is empty if the project has no templates, or the user has not selected these kinds.
     for request in call.first_requests() if audit.kinds else ():
-        # The runners are the deployed functions that may send the request. Without one, no function's role is at
-        # stake.
+        # The runners are the deployed functions that may send the request. Without one, no function's role is at stake.
         if call.knows_results and audit.runners(request.site.lines).functions:
             yield Check(PERMISSION, request, partial(_take_error_paths, call, request))
         yield from _checks_of_projection(call, request)

@@ -89,8 +89,7 @@ def _limit_before_filter(call: ExaminedCall, read: Request, pages: Pages) -> Tri
     """
     run = yield from call.run(Plan(pages))
     text = f"Limit={read.parameters['Limit']} counts items before the filter, so {_EMPTY}; {IGNORED}"
-    # Without the call's result, chaos cannot see whether the call returns the cursor, so the verdict is then
-    # advice.
+    # Without the call's result, chaos cannot see whether the call returns the cursor, so the verdict is then advice.
     return Verdict(read, text, call.knows_results, (call.usual, run))
 
 

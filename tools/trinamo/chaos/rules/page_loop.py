@@ -160,8 +160,7 @@ def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
         early_run, late_run = (yield from call.run(Plan(early))), (yield from call.run(Plan(late)))
         if early_run.result.failed or late_run.result.failed:
             continue  # the code rejects these fillers
-        # `served` counts the pages that the call has read. The outcomes are comparable only if both runs have read
-        # equally many.
+        # `served` counts the pages that the call has read. The outcomes are comparable only if both runs have read equally many.
         served = early.served(early_run)
         if served is None or served != late.served(late_run):
             return None
@@ -186,8 +185,7 @@ def _stopped_early(
     if not (loses_items or may_lose_unseen) or not (yield from ignores_cursor(call, pages)):
         return None
     text = f"the call read {served} of {len(pages.layout)} pages, and did not pass the cursor on"
-    # Lower the verdict to advice if the range is unlikely to get so large, or if the code may have stored the
-    # cursor.
+    # Lower the verdict to advice if the range is unlikely to get so large, or if the code may have stored the cursor.
     verdict = graded_by_growth(call, Verdict(read, text, loses_items), served)
     return (yield from graded_by_cursor(call, verdict, pages))
 

@@ -56,8 +56,7 @@ def _returned_token(call: ExaminedCall, read: Request) -> Trial[str | Tree | Non
     if run.result.failed or reads_next_page:
         return None
     without_cursor = dict(places(call.usual.result.value))
-    # A place is the keys and indexes that lead to a value. The token is at a place that is missing or empty without
-    # the cursor.
+    # A place is the keys and indexes that lead to a value. The token is at a place that is missing or empty without the cursor.
     new = (value for place, value in places(run.result.value) if not without_cursor.get(place))
     return next((each for each in new if each and isinstance(each, str | dict)), None)
 

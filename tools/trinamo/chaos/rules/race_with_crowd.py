@@ -62,8 +62,7 @@ def _numbers(item: Tree) -> dict[str, Decimal]:
 def _checks_of_ranges(call: ExaminedCall) -> Iterator[Check]:
     """Yield a check for each range that the call reads before its first write adds an item to it."""
     write = next((each for each in call.usual.requests if each.wrote), None)
-    # A condition on a value or a version may enforce the limit. Fillers exist only in responses, so it would not see
-    # them.
+    # A condition on a value or a version may enforce the limit. Fillers exist only in responses, so it would not see them.
     if write is None or compares_values(write) or versions_of(write):
         return
     for read in call.usual.before(write.address):

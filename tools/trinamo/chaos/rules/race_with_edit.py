@@ -44,8 +44,7 @@ def _edits(read: Request, write: Request, old: Tree, new: Tree) -> Tree:
     assert read.schema is not None
     values = (part.members.get("ExpressionAttributeValues") or {} for part in write.accesses)
     sent_values = [value for each in values for value in each.values()]
-    # `schema.types` has the key attributes. A put sends back all attributes, and an update only the values that it
-    # lists.
+    # `schema.types` has the key attributes. A put sends back all attributes, and an update only the values that it lists.
     unchanged = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
     edits = {name: varied(old[name], 1) for name in unchanged if _is_put(write) or old[name] in sent_values}
     return {name: value for name, value in edits.items() if value != old[name]}
@@ -114,8 +113,7 @@ def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experimen
 
     in_order, between = rival.setting(name, value).plans()
     serial = yield from call.run(in_order)
-    # If A drops the edit even when it sees it, A means to replace that value. If A takes another path, it rejects
-    # the value.
+    # If A drops the edit even when it sees it, A means to replace that value. If A takes another path, it rejects the value.
     if not keeps_edit(serial) or path_of(serial.of("A")) != path_of(call.usual.requests):
         return None
     raced = yield from call.run(between)

@@ -100,8 +100,7 @@ def _copy(call: ExaminedCall, read: Request, write: Request) -> Experiment:
         return None
     count = int(ITEM_SIZE_MAX / bytes_per_item) + 1
     run = yield from call.run(_with_fillers(read, min(count, COPIES_MAX)))
-    # The code has no cap if DynamoDB rejects the item, or if the item still grows with the most fillers that are
-    # tried.
+    # The code has no cap if DynamoDB rejects the item, or if the item still grows with the most fillers that are tried.
     is_unbounded = rejection(run, write.site) or _size(run.find(write.address)) >= bytes_per_item * COPIES_MAX
     text = f"the call copies all items of a {read.operation} into one item, which reaches 400 KB with about {count:,} items"
     return Verdict(write, text, confirmed=False, related=[read.sender]) if is_unbounded else None

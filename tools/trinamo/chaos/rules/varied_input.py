@@ -76,8 +76,7 @@ def _follows(request: Request, value: Any) -> bool:
     if row_of(request.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
         sent = " ".join(scalars([each.attributes for each in request.accesses]))
         return any(each in sent for each in scalars(value[0]))
-    # All values of the list must be in a stored set or among the operands. A list or map operand would store it as
-    # it is.
+    # All values of the list must be in a stored set or among the operands. A list or map operand would store it as it is.
     sets = [each for each in (part.attributes or {}).values() if each.keys() & {"SS", "NS"}]
     return scalars(value) <= scalars([*sets, *(each for each in operands if not each.keys() & {"L", "M"})])
 
@@ -120,8 +119,7 @@ def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: A
     A call that fails, or returns the count or the element that it has left out, has told its caller.
     """
     count, usual_count = written(run.requests)[request.site], written(call.usual.requests)[request.site]
-    # The call usually writes one item for each element. Now it has written as many as a request takes, and one is
-    # left.
+    # The call usually writes one item for each element. Now it has written as many as a request takes, and one is left.
     is_cut = (
         usual_count == len(value)
         and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)

@@ -26,8 +26,7 @@ class Variant(NamedTuple):
 
 def variant_of(call: ExaminedCall, check: Check) -> Variant:
     subject = call.subject
-    # `call.usual` exists only once the call has a run. `subject.original` has the call's requests in the ordinary
-    # run.
+    # `call.usual` exists only once the call has a run. `subject.original` has the call's requests in the ordinary run.
     has_failed = bool(call.runs) and call.usual.result.failed
     question = check.key, form_of(check.request), path_of(subject.original or ()), has_failed
     return Variant(question, (subject.has_effects, call.knows_results))
@@ -55,8 +54,7 @@ def first_new(call: ExaminedCall, checks: Iterable[Check], count: int) -> Iterat
         if is_wanted and not is_proven and is_new_variant(call, check):
             if count:
                 yield check
-                # The consumer has now made the check. If its variant is still new, it was not finished, and does not
-                # count.
+                # The consumer has now made the check. If its variant is still new, it was not finished, and does not count.
                 count -= not is_new_variant(call, check)
             else:
                 call.suite.turns.leave_unfinished(label_of(check), variant_of(call, check).question, BOUND)

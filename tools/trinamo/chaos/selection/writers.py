@@ -41,8 +41,7 @@ class Writers:
         """Take the requests of one call, and keep the call if it can be replayed as a second caller."""
         self._by_item = None
         self._learn_keys(requests)
-        # The writes of a replay are undone afterward, which is impossible if it creates, changes or deletes a
-        # table.
+        # The writes of a replay are undone afterward, which is impossible if it creates, changes or deletes a table.
         can_be_undone = not any(changes_tables(each.operation) for each in requests)
         if can_be_undone and any(each.wrote for each in requests) and len(requests) <= REQUESTS_MAX:
             path = path_of(requests)

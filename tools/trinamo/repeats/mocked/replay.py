@@ -149,8 +149,7 @@ class Replay:
 
     def _model_of(self, asked: Exchange) -> Request | None:
         """Return the recorded request that is most like one of a repeat."""
-        # The request is read both as plain and as typed. Each recorded request is compared with the form that it
-        # has itself.
+        # The request is read both as plain and as typed. Each recorded request is compared with the form that it has itself.
         forms = [request_of(asked.request(is_typed=each), asked.sender) for each in (False, True)]
 
         def likeness(recorded: Request) -> tuple[bool, ...]:

@@ -65,8 +65,7 @@ class MockedSuite(Suite):
         ]
         self._real.check_deployment(deployable, subject.test, can_confirm=False)
         kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
-        # A request has a made-up schema only if repeats can vary its response. Such a site is listed until they
-        # have.
+        # A request has a made-up schema only if repeats can vary its response. Such a site is listed until they have.
         variable_requests = [each for each in requests if kinds and made_up_schema(each)]
         self.observe(variable_requests)
         self.coverage.skip((each.site for each in variable_requests), obstacle or Reason.UNREACHED)

@@ -26,8 +26,7 @@ def read_only_option(given: str | None) -> tuple[list[str], int | None]:
         return list(KINDS), None
     names, colon, number = given.partition(":")
     behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
-    # NAME:NUMBER disturbs one request of the ordinary run. Only a behavior of AWS can do that, and not a kind such as a
-    # race.
+    # NAME:NUMBER disturbs one request of the ordinary run. Only a behavior of AWS can do that, and not a kind such as a race.
     can_be_numbered = len(behaviours) == 1 and behaviours[0] in list(Behaviour)
     if colon and not (number.isdecimal() and can_be_numbered):
         raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")

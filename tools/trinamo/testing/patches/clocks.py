@@ -225,8 +225,7 @@ def _hold_later_freezes(patches: Patches, freezegun: Any, depth: int) -> None:
 
     def is_exempt() -> bool:
         # This replaces freezegun's test for code that gets the real time. Frame 1 is freezegun's fake function, such as its
-        # `time`, and frame 2 has called that. Only this one frame is compared with the modules that the latest freeze
-        # ignores.
+        # `time`, and frame 2 has called that. Only this one frame is compared with the modules that the latest freeze ignores.
         reader = sys._getframe(2)
         if len(freezegun.freeze_factories) > depth and _clock() is not None and is_called_by_user(reader):
             return str(reader.f_globals.get("__name__")).startswith(freezegun.ignore_lists[-1])

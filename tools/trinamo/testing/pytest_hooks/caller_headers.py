@@ -66,8 +66,7 @@ class CallerHeaders:
         if not stack.under_test:
             sender = Sender(test=self._test, is_test_code=True, watches_effects=self.watches_effects)
             return {HEADER: header_of(sender)}
-        # `entry` is the frame in which the test has entered the code under test. Another frame means that a new call has
-        # begun.
+        # `entry` is the frame in which the test has entered the code under test. Another frame means that a new call has begun.
         if stack.entry is not self._entry:
             self._entry, self._call_number = stack.entry, self._call_number + 1
             if stack.entry is not None and len(self.calls) < CALLS_MAX:

@@ -63,8 +63,7 @@ class EffectReporter:
 
     def _entries(self, effect: SideEffect) -> Iterator[dict[str, Any]]:
         """Yield an effect as JSON, once for each call that it belongs to. If it belongs to none, yield it once without a call."""
-        # `is_replayed` marks a write to an emulator of another AWS service. It is reported for the test, and not for a
-        # call.
+        # `is_replayed` marks a write to an emulator of another AWS service. It is reported for the test, and not for a call.
         in_call = effect.in_call and not effect.is_replayed
         calls = [name for name, call in self._headers.calls.items() if in_call and effect.belongs_to(*call)]
         for call in calls or [""]:

@@ -42,8 +42,7 @@ class OtherPlugins:
             )
         }
         if restored:
-            # pytest reads the fixtures of each plugin that is registered, so a new module with these fixtures overrides
-            # ours.
+            # pytest reads the fixtures of each plugin that is registered, so a new module with these fixtures overrides ours.
             holder = ModuleType("trinamo_restored_fixtures")
             vars(holder).update(restored)
             self._config.pluginmanager.register(holder, "trinamo-restored-fixtures")

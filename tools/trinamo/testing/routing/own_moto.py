@@ -33,8 +33,7 @@ def is_installed() -> bool:
 
 def skips_startup(command: str, path: str | None) -> bool:
     """Whether a command line runs Python without the packages of this environment. `path` is its PATH."""
-    # Leave out the arguments of `trinamo run`. It gives its command an endpoint in any case, so that command does not
-    # count.
+    # Leave out the arguments of `trinamo run`. It gives its command an endpoint in any case, so that command does not count.
     command = _TRINAMO_RUN.sub("trinamo run", command)
     if _SKIPS_SITE.search(command):
         return True

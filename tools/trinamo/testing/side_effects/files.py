@@ -49,8 +49,7 @@ class Files:
     def __init__(self) -> None:
         self._system_folder = realpath(tempfile.gettempdir())
         self.scratch = ScratchFiles()
-        # This measures how many bytes Python itself writes to files, which `changed_files` subtracts from those of the
-        # process.
+        # This measures how many bytes Python itself writes to files, which `changed_files` subtracts from those of the process.
         self.growth = OpenedFiles()
         self._folders: set[str] = set()
         """pytest's temporary folders."""

@@ -70,8 +70,7 @@ class WebRequest:
         if not _is_from(value, _STATE_MODULES):
             return found
         attributes = getattr(value, "__dict__", {})
-        # An ASGI body is no stream, but a series of messages. `record_body` keeps them, so that each repeat can receive
-        # them.
+        # An ASGI body is no stream, but a series of messages. `record_body` keeps them, so that each repeat can receive them.
         if _is_from(value, _ASGI_REQUESTS) and has_body(value):
             record_body(value)
             self._requests.append(value)

@@ -134,8 +134,7 @@ class FirstPass:
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
         """Run a test, and hold its reports if it passes. Its calls are chosen last, because its teardown may have side effects."""
         attempts, mocks = test.attempts, MockVisits(self._mocked, self._calls)
-        # From here on, `outcome` is that of the last phase before the teardown: the call, or else the setup that has not
-        # passed.
+        # From here on, `outcome` is that of the last phase before the teardown: the call, or else the setup that has not passed.
         test.held.append(outcome := attempts.set_up())
         test.fixtures_s = outcome.seconds
         if is_called := outcome.reports[-1].passed:
@@ -167,8 +166,7 @@ class FirstPass:
             self._choose_mocked(test, mocks)
         # The ordinary run alone can yield findings, for requests that the project's deployment would reject.
         has_findings = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
-        # A test with sites but no candidates stays open too, because it gets the findings that other tests make at its
-        # sites.
+        # A test with sites but no candidates stays open too, because it gets the findings that other tests make at its sites.
         is_wanted = bool(test.choice.sites or test.choice or test.mocked or has_findings)
         test.is_open = is_wanted and not (_is_urgent(outcome, test.item) or _is_urgent(teardown, test.item))
         if not test.is_open:
@@ -198,8 +196,7 @@ class FirstPass:
         """Choose among the calls that use real tables. If there are none to choose from, note the reason."""
         test.note["unknown"] = visits.unknown
         for visit in list(visits.by_entry.values()):
-            # Tables that outlive the test may be created only once, so that the call can be repeated without its
-            # CreateTable.
+            # Tables that outlive the test may be created only once, so that the call can be repeated without its CreateTable.
             visit.may_set_up_once = test.shares_data
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         choice = test.choice = self._choose(test.item, visits, test.obstacle, test.hazards)

@@ -114,15 +114,13 @@ class Tap:
         if (recorder := self.whole or self.examination or self.visits) is None:
             return handle(request)
         uses_other_database = config.upstream or config.compare
-        # The audit has `kinds` only if the run checks a deployment. Its requests for schemas would use up a test's own
-        # faults.
+        # The audit has `kinds` only if the run checks a deployment. Its requests for schemas would use up a test's own faults.
         if test is not None and self._suite.audit.kinds and not (test.has_faults or uses_other_database):
             handle = partial(test.tables.answer, self._suite.audit, cluster.layers.engine, handle)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine
         if call is not None and call.caller is not None:
-            # This is a request of a repeat. If the repeat has moved the cluster's clock, that counts as time that it has
-            # waited.
+            # This is a request of a repeat. If the repeat has moved the cluster's clock, that counts as time that it has waited.
             call.caller.see_clock(cluster.wall_clock.now() - cluster.machine_clock.monotonic())
         return recorder.answer(call, handle, request)
 

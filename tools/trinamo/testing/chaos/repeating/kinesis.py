@@ -45,8 +45,7 @@ async def _has_backlog(node: Node) -> bool:
                 cursors = await node.router.call(route, ReadCursors(route.epoch))
             except OperatingError:
                 return True
-            # `recorded` is the position of the partition's last change, and `positions` says how far each consumer has
-            # read.
+            # `recorded` is the position of the partition's last change, and `positions` says how far each consumer has read.
             if any(cursors.positions.get(name, cursors.recorded) < cursors.recorded for name in names):
                 return True
     return False

@@ -54,8 +54,7 @@ class Waiting:
         """Patch `sleep` in `time` and in the event loops. `modules` are the globals of modules that may have imported it."""
         loops = [vars(sys.modules[name]) for name in _EVENT_LOOPS if name in sys.modules]
         originals = [_SLEEP, *(each["sleep"] for each in loops if _is_of_a_loop(each.get("sleep")))]
-        # Each entry is a module's globals, its real `sleep`, and the replacement. A module whose `sleep` is a mock gets
-        # none.
+        # Each entry is a module's globals, its real `sleep`, and the replacement. A module whose `sleep` is a mock gets none.
         replaced = [
             (module, original, self._watched(module["sleep"]))
             for module in {id(each): each for each in (vars(time), *loops, *modules)}.values()
