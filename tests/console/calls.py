@@ -4,14 +4,16 @@ from typing import Any
 
 from console.browser import Browser
 
+# chromedriver loses the message of an error whose `code` is no number.
+_CALL = """
+const { call } = await import("/console/api.js");
+return call(arguments[0], arguments[1], { background: true }).catch((error) => Promise.reject(new Error(error.message)));
+"""
+
 
 def call(browser: Browser, operation: str, **parameters: Any) -> Any:
     """Return the answer to a request of the API."""
-    return browser.script(
-        'return (await import("/console/api.js")).call(arguments[0], arguments[1], { background: true })',
-        operation,
-        parameters,
-    )
+    return browser.script(_CALL, operation, parameters)
 
 
 def make_table(browser: Browser, name: str, **settings: Any) -> None:

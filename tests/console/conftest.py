@@ -25,6 +25,13 @@ def browser() -> Iterator[Browser]:
         yield opened
 
 
+@pytest.fixture(autouse=True)
+def _new_user(request: pytest.FixtureRequest) -> None:
+    """Keep the keys and choices of earlier tests out of this one."""
+    if "browser" in request.fixturenames:
+        request.getfixturevalue("browser").forget()
+
+
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
     with serving() as running:

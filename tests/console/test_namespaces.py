@@ -47,6 +47,18 @@ def test_the_ring_and_split_keep_to_one_table(browser, server, place):
     assert ring_text(browser) == "1 partition"
 
 
+def test_the_keys_of_an_earlier_test_do_not_decide_the_account(browser, server):
+    server.change("reset")
+    fill(browser, server, HOME)
+    keys = {"account": "ada", "secret": "secret"}
+    browser.script('return (await import("/console/api.js")).remember(arguments[0])', keys)
+    visit(browser, server, "cluster", FOREIGN)
+    with pytest.raises(AssertionError, match="ResourceInUseException"):
+        make_table(browser, "orders")
+    browser.forget()
+    fill(browser, server, FOREIGN)
+
+
 def test_a_split_in_a_sandbox_leaves_the_original_table(browser, tmp_path):
     (tmp_path / "notes.json").write_text(json.dumps(TABLE))
     with serving("--shared", "--init", str(tmp_path / "notes.json")) as server:

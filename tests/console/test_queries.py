@@ -24,7 +24,6 @@ def wait_for_ids(browser, ids, column=1):
 @pytest.fixture(scope="module", autouse=True)
 def orders(browser, server):
     browser.open(server.url)
-    browser.script("localStorage.removeItem('view')")
     make_table(browser, "orders")
     for id_, total in TOTALS.items():
         put(browser, "orders", id_, customer={"S": CUSTOMER}, total={"N": total})

@@ -18,7 +18,6 @@ ROWS = "return [...document.querySelectorAll('.row')].map((row) => row.innerText
 def _table(browser: Browser, server: Server) -> None:
     server.change("reset")
     browser.open(f"{server.url}/#/cluster")
-    browser.script("localStorage.clear()")
     call(
         browser,
         "CreateTable",
