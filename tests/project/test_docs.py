@@ -34,6 +34,11 @@ def guide() -> list[Path]:
 MAIN_PAGES = [DOCS.parent / "README.md", *guide()]
 
 
+def test_the_readme_lists_the_pages_of_the_guide_in_their_order() -> None:
+    [row] = re.findall(r"^\| Guide \|.*", MAIN_PAGES[0].read_text(), re.MULTILINE)
+    assert [DOCS / name for name in re.findall(r"\(docs/(\S+)\)", row)] == guide()
+
+
 def test_an_excerpt_is_part_of_its_file() -> None:
     excerpts = [each for page in DOCS.glob("*/*.md") for each in EXCERPT.findall(page.read_text())]
     assert len(excerpts) >= 8
