@@ -9,14 +9,14 @@ import pytest
 
 from bench.changes import soak_unless_figures_changed
 from figures import run
-from figures.tables import BENCHMARKS, Benchmark
+from figures.tables import BENCHMARKS, HEADLINES, Benchmark
 from trinamo.bench.cli import bench
 
 
 def test_each_benchmark_has_one_block_that_shows_its_command():
     blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
-    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline", "rates"])
-    for block in blocks[:-2]:
+    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline", "start", "rates"])
+    for block in blocks[:-3]:
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
@@ -118,6 +118,25 @@ def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypa
     assert "| `pytest --trinamo` | 10.2 (9.0–12.3) | 0.41 (0.30–0.50) |" in new["unedited"]
     assert "On another machine" in new["unedited"]
     assert "took 10 seconds with Trinamo, and 25 with moto" in new["headline"]
+
+
+@pytest.mark.parametrize(
+    ("own", "verdict"),
+    [
+        ((50, 150, 550), "faster, unless it creates more than about 10 tables (interpolated)."),
+        ((50, 150, 400), "faster, also if it creates 20 tables."),
+        ((101, 150, 400), "slower."),
+    ],
+)
+def test_the_readme_says_from_how_many_tables_moto_is_faster(own, verdict):
+    further = {
+        system: {count: [time] for count, time in zip(("1", "5", "20"), times, strict=True)}
+        for system, times in (("--trinamo", own), ("moto", (100, 200, 450)))
+    }
+    text = HEADLINES["testing"][1](
+        {"one_test_ms": {"--trinamo": 1900, "moto": 1500}, "further_test_ms": further}
+    )
+    assert text == f"A run of one test takes 0.4 seconds more than with moto. Each further test is {verdict}"
 
 
 def test_the_readme_quotes_the_rates_of_the_measured_table(tmp_path, monkeypatch):

@@ -1,6 +1,7 @@
 """The benchmarks of the performance page, each with a function that turns its JSON into Markdown."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from itertools import pairwise
 from statistics import median
 from typing import Any, Final, NamedTuple
 
@@ -17,7 +18,6 @@ OPERATIONS: Final = {
     "put-indexed": "PutItem with a GSI and a stream",
     "transact-2": "Transaction over two tables",
     "partiql": "PartiQL SELECT of one item",
-    "trade": "Trade",
     "put-new": "PutItem of a new item",
 }
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
@@ -184,13 +184,6 @@ def _variants(result: Any) -> str:
     return _table(("Server", "Puts per second", "CPU µs per put", "Gets per second", "CPU µs per get"), rows)
 
 
-def _nodes(result: Any) -> str:
-    keys = "processes", "rate", "server_us", "busiest_us", "projected_rate"
-    rows = [(OPERATIONS[row["operation"]], *(row[key] for key in keys)) for row in result["rows"]]
-    times = "CPU µs, all processes", "CPU µs, the busiest"
-    return _table(("Load", "Processes", "Measured per second", *times, "Projected per second"), rows)
-
-
 def _large(result: Any) -> str:
     rows: list[tuple[Cell, Cell]] = [
         ("Loading", f"{result['load']['seconds']:.0f} s"),
@@ -222,7 +215,27 @@ def _rates_headline(result: Any) -> str:
     return f"With 16 connections, Trinamo served about {reads:,.0f} reads or {writes:,.0f} writes per second."
 
 
-HEADLINES: Final = {"unedited": ("headline", _suite_headline), "servers": ("rates", _rates_headline)}
+def _start_headline(result: Any) -> str:
+    delay = (result["one_test_ms"]["--trinamo"] - result["one_test_ms"]["moto"]) / 1000
+    own, moto = (result["further_test_ms"][system] for system in ("--trinamo", "moto"))
+    leads = [(int(count), median(moto[count]) - median(own[count])) for count in own]
+    start = (
+        f"A run of one test takes {abs(delay):.1f} seconds {'more' if delay > 0 else 'less'} than with moto."
+    )
+    if leads[0][1] <= 0:
+        return f"{start} Each further test is slower."
+    for (fewer, lead), (more, next_lead) in pairwise(leads):
+        if next_lead <= 0:
+            tables = fewer + (more - fewer) * lead / (lead - next_lead)
+            return f"{start} Each further test is faster, unless it creates more than about {tables:.0f} tables (interpolated)."
+    return f"{start} Each further test is faster, also if it creates {leads[-1][0]} tables."
+
+
+HEADLINES: Final = {
+    "unedited": ("headline", _suite_headline),
+    "testing": ("start", _start_headline),
+    "servers": ("rates", _rates_headline),
+}
 """For each benchmark that the README quotes: the name in its marker, and the function that writes its text."""
 
 BENCHMARKS: Final = {
@@ -246,7 +259,6 @@ BENCHMARKS: Final = {
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
-    "nodes": Benchmark("scaling nodes --operations trade,get,transact-2 --seconds 4", _nodes),
     "large": Benchmark("large --warm --seconds 1 --rounds 3", _large),
 }
 """By the name in the page's marker. The most important ones are first."""
