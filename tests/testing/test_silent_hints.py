@@ -141,3 +141,21 @@ def test_the_name_of_a_table_in_a_marker_is_explained(tmp_path):
     suite = "import pytest\n@pytest.mark.dynamodb(tables=['books'])\ndef test_it(): pass"
     write(tmp_path, {"test_a.py": suite})
     assert "not the name of a table" in pytest_run(tmp_path)
+
+
+MOCKED_PROCESS = """
+import subprocess, unittest.mock
+
+def test_with_a_mock(dynamodb_url):
+    ended = subprocess.CompletedProcess([], unittest.mock.MagicMock())
+    assert ended.args
+
+def test_with_bytes(dynamodb_url):
+    ended = subprocess.CompletedProcess([], 1, b"text")
+    assert ended.args
+"""
+
+
+def test_the_variables_of_a_failed_test_cannot_end_the_run(tmp_path):
+    write(tmp_path, {"test_a.py": MOCKED_PROCESS})
+    assert "2 failed" in (printed := pytest_run(tmp_path)).splitlines()[-1], printed

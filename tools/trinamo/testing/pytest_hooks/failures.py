@@ -34,7 +34,8 @@ def failure_of(report: pytest.TestReport, call: pytest.CallInfo[None]) -> Failur
     raised = list(_chain(call.excinfo.value, set())) if call.excinfo else []
     processes = [each for error in raised for each in _failed_processes(error)]
     printed = [text for _, text in report.sections]
-    printed += [str(getattr(each, name, "")) for each in processes for name in ("stdout", "stderr")]
+    streams = (getattr(each, name, "") for each in processes for name in ("stdout", "stderr"))
+    printed += [each.decode(errors="replace") if isinstance(each, bytes) else str(each) for each in streams]
     output = "\n".join([*map(_text_of, raised), *printed])
     asserted = "\n".join(_text_of(each) for each in raised if isinstance(each, AssertionError))
     if processes or _WRONG_STATUS.search(asserted):
@@ -70,7 +71,8 @@ def _failed_processes(error: BaseException) -> Iterator[object]:
         for value in list(frame.f_locals.values()):
             # The classes themselves may be mocked. A negative status is that of a server which the test has stopped.
             is_process = type(value).__module__ in ("subprocess", "asyncio.subprocess")
-            if is_process and (getattr(value, "returncode", None) or 0) > 0:
+            status = getattr(value, "returncode", None) if is_process else None
+            if isinstance(status, int) and status > 0:
                 yield value
 
 
