@@ -1,5 +1,6 @@
 """No subprocess of a test changes the developer's tables at a running server for good."""
 
+import json
 import os
 import socket
 from contextlib import contextmanager, suppress
@@ -84,6 +85,42 @@ def test_a_run_undoes_the_writes_of_subprocesses_before_its_first_fixture(tmp_pa
         assert "has started" not in run(tmp_path, server.url, BEFORE_THE_FIRST_FIXTURE)
 
 
+def declaring(folder):
+    """Return the flag that declares the table which the script's migration creates."""
+    write(folder, {"orders.json": json.dumps(NOTES | {"TableName": "orders"})})
+    return "-odynamodb_tables=orders.json"
+
+
+MIGRATION = """
+@pytest.fixture(scope="session")
+def version(): other_command()
+
+@pytest.fixture(scope="session", autouse=True)
+def migration(version):
+    assert script("migrate") == 0
+
+def test_a(dynamodb_url):
+    table = boto3.client("dynamodb").describe_table(TableName="orders")["Table"]
+    assert table["DeletionProtectionEnabled"]
+"""
+LATE_REGION = """
+@pytest.fixture(scope="session", autouse=True)
+def seeds():
+    assert script("delete") == 0
+    os.environ["AWS_DEFAULT_REGION"] = "eu-west-1"
+    tables.put(boto3.client("dynamodb"), "orders")
+
+def test_a(dynamodb_url):
+    assert tables.ids(boto3.client("dynamodb"), "orders") == ["a"]
+"""
+
+
+@pytest.mark.parametrize("tests", [MIGRATION, LATE_REGION], ids=["migration", "late Region"])
+def test_a_subprocess_of_an_early_fixture_does_not_create_the_declared_tables(tmp_path, tests):
+    with serving("--nodes", "1") as server, with_work(server.url):
+        run(tmp_path, server.url, tests, declaring(tmp_path))
+
+
 @pytest.mark.parametrize("flag", [ACCOUNT, SANDBOX])
 def test_a_subprocess_that_has_the_server_in_its_profile_leaves_nothing(tmp_path, flag):
     with cluster_in_thread(nodes=1) as server, with_work(server.url):
@@ -109,6 +146,28 @@ def test_a_forked_process_gets_the_sandbox(tmp_path):
         run(tmp_path, server.url, FORKED, SANDBOX)
 
 
+LIVE_SERVER = """
+import signal
+
+@pytest.fixture(scope="session")
+def live_server():
+    signal.alarm(120)  # ends a deadlock
+    (child := multiprocessing.get_context("fork").Process(target=int)).start()
+    child.join()
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a(live_server, dynamodb_url):
+    tables.put(boto3.client("dynamodb"), "orders")
+"""
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="it forks")
+@pytest.mark.parametrize("flags", [[], [SANDBOX]], ids=["checkpoint", "sandbox"])
+def test_a_fixture_can_fork_before_the_declared_tables_exist(tmp_path, flags):
+    with cluster_in_thread(nodes=1) as server, with_work(server.url):
+        run(tmp_path, server.url, LIVE_SERVER, declaring(tmp_path), *flags)
+
+
 REJECTED = """
 def test_without_dynamodb(): other_command()
 def test_delete(): assert script("delete") == 1
@@ -125,8 +184,16 @@ def test_a_rejected_run_gives_subprocesses_a_spare_account_and_empties_it(tmp_pa
         printed = run(
             tmp_path, server.url, REJECTED + "def test_own(): assert script('migrate') == 0", *flags
         )
-    assert printed.count("was kept from your tables") == 1, printed
+    assert printed.count("got another URL in its variables and its command") == 1, printed
+    assert "A URL in its code or its files still reaches your tables" in printed
     assert "Bearer TOKEN" in printed
+
+
+def test_a_rejected_run_warns_of_a_subprocess_whose_url_it_cannot_replace(tmp_path):
+    tests = "def test_a(): subprocess.run([sys.executable, '-S', '-c', ''], env={}, check=True)"
+    with serving("--nodes", "1", "--control-token", "unknown") as server:
+        printed = run(tmp_path, server.url, tests)
+    assert f"can change your own tables at {server.url}, if its code or its files have that URL" in printed
 
 
 def test_a_server_whose_accounts_share_their_tables_has_no_spare_account(tmp_path):
