@@ -139,6 +139,19 @@ def test_the_readme_says_from_how_many_tables_moto_is_faster(own, verdict):
     assert text == f"A run of one test takes 0.4 seconds more than with moto. Each further test is {verdict}"
 
 
+def test_the_readme_claims_no_lead_that_the_table_does_not_show():
+    """moto is faster in two of three rounds with 20 tables, although its median is higher."""
+    further = {
+        "--trinamo": {"5": [100, 100, 100], "20": [325, 307, 286]},
+        "moto": {"5": [200, 200, 200], "20": [309, 283, 337]},
+    }
+    text = HEADLINES["testing"][1](
+        {"one_test_ms": {"--trinamo": 1164, "moto": 1186}, "further_test_ms": further}
+    )
+    assert text.startswith("A run of one test takes about as long as with moto.")
+    assert "unless it creates more than about 18 tables" in text
+
+
 def test_the_readme_quotes_the_rates_of_the_measured_table(tmp_path, monkeypatch):
     reference, _, readme = (page.read_text(encoding="utf-8") for page in run.PAGES)
     lines = [line for line in reference.splitlines() if ", 16 connections |" in line]

@@ -218,10 +218,13 @@ def _rates_headline(result: Any) -> str:
 def _start_headline(result: Any) -> str:
     delay = (result["one_test_ms"]["--trinamo"] - result["one_test_ms"]["moto"]) / 1000
     own, moto = (result["further_test_ms"][system] for system in ("--trinamo", "moto"))
-    leads = [(int(count), median(moto[count]) - median(own[count])) for count in own]
-    start = (
-        f"A run of one test takes {abs(delay):.1f} seconds {'more' if delay > 0 else 'less'} than with moto."
-    )
+    # Like the table's ratios, a lead compares the two figures of each round.
+    leads = [
+        (int(count), median(theirs - ours for ours, theirs in zip(own[count], moto[count], strict=True)))
+        for count in own
+    ]
+    difference = f"{abs(delay):.1f} seconds {'more' if delay > 0 else 'less'} than"
+    start = f"A run of one test takes {difference if round(delay, 1) else 'about as long as'} with moto."
     if leads[0][1] <= 0:
         return f"{start} Each further test is slower."
     for (fewer, lead), (more, next_lead) in pairwise(leads):
