@@ -1,4 +1,4 @@
-"""The plugin freezes the objects of the process early in a run, and never during a test."""
+"""The plugin freezes the objects of the process once, between two tests."""
 
 import pytest
 
@@ -71,30 +71,55 @@ def test_a_run_of_one_test_skips_collections_and_keeps_the_threshold(tmp_path, t
 
 
 EVENTS = """
-import dataclasses, gc
+import dataclasses
 
 class Event: ...
 
 @dataclasses.dataclass(slots=True)  # this makes a second class, and the first one becomes garbage
 class Ordered(Event):
     count: int
+"""
+RELOADING = """
+import importlib
+import events, orders
 
 def test_first():
-    print("frozen at first:", gc.get_freeze_count() > 10_000)
-    gc.collect()
-    assert Event.__subclasses__() == [Ordered]
+    importlib.reload(orders)
 
 def test_second():
-    assert Event.__subclasses__() == [Ordered]
+    assert events.Event.__subclasses__() == [events.Ordered, orders.Paid]
 """
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("selection", "is_frozen"), [("test", True), ("first", False)])
-def test_with_several_tests_the_imports_are_frozen_early_but_not_their_garbage(
-    tmp_path, selection, is_frozen
-):
-    write(tmp_path, {"test_it.py": EVENTS})
-    printed = pytest_run(tmp_path, "--trinamo", "-s", "-k", selection)
-    assert f"frozen at first: {is_frozen}" in printed
-    assert " passed" in printed and " failed" not in printed, printed
+def test_what_the_imports_and_the_first_test_have_dropped_is_not_frozen(tmp_path):
+    orders = "import events\nclass Paid(events.Event): ..."
+    write(tmp_path, {"events.py": EVENTS, "orders.py": orders, "test_it.py": RELOADING})
+    assert "2 passed" in (printed := pytest_run(tmp_path, "--trinamo")), printed
+
+
+LEDGER = """
+FILE = open("ledger.csv", "a")
+
+def record(client, name):
+    client.put_item(TableName="orders", Item={"id": {"S": name}})
+    print(name, file=FILE, flush=True)
+"""
+RECORDING = """
+import boto3, pytest
+import ledger, tables
+
+@pytest.mark.parametrize("name", ["a", "b"])
+def test_record(dynamodb_url, name):
+    client = boto3.client("dynamodb")
+    client.create_table(**tables.table("orders"))
+    ledger.record(client, name)
+"""
+
+
+@pytest.mark.slow
+def test_chaos_repeats_no_write_to_a_file_that_was_opened_at_import(tmp_path):
+    write(tmp_path, {"ledger.py": LEDGER, "test_it.py": RECORDING})
+    printed = pytest_run(tmp_path, "--trinamo", "--dynamodb-chaos")
+    assert (tmp_path / "ledger.csv").read_text(encoding="utf-8") == "a\nb\n", printed
+    assert "writes to ledger.csv" in printed
