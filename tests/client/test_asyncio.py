@@ -5,6 +5,7 @@ import itertools
 
 import pytest
 
+from client.old_anyio import run_with_cancellations
 from trinamo.client import ResourceNotFound, connect
 
 
@@ -49,7 +50,7 @@ def test_canceled_reads_skip_nothing_and_leave_the_pool_free(target):
                     stream = table.stream(start=stream.checkpoint, poll_s=0.001)
             assert sorted(change.key["n"] for change in changes) == list(range(8))
 
-    asyncio.run(main())
+    run_with_cancellations(main())
 
 
 def test_an_exit_in_the_block_of_a_client_comes_out_as_itself(target):

@@ -6,8 +6,12 @@ import sys
 
 import pytest
 
+from client.old_anyio import ANYIO_VERSION
+
 HEAVY = {"trio", "httpx", "asyncio", "cbor2", "httptools", "botocore", "pydantic", "ssl"}
 MODULES_MAX = 140  # with the standard library's: 60 ms or so
+if ANYIO_VERSION < (4, 15):
+    MODULES_MAX += 70  # which that version loads before they are needed
 
 PROGRAM = """
 import json, sys

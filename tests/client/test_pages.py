@@ -9,6 +9,7 @@ import pytest
 
 import trinamo.testing
 from client.cancellation import CANCELED, cancel_after
+from client.old_anyio import run_with_cancellations
 from trinamo.client import Attr, CannotLoad, Index, Key, Policy, Throttled, connect
 
 ANN = Key("user") == "ann"
@@ -152,7 +153,7 @@ def test_a_canceled_asyncio_task_skips_nothing(thread_cluster):
             assert sorted(seen) == list(range(12))
 
     thread_cluster.reset()
-    asyncio.run(main())
+    run_with_cancellations(main())
 
 
 @attrs.frozen

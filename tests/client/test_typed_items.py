@@ -181,6 +181,10 @@ async def main(db: Client) -> None:
 
 @pytest.mark.slow
 def test_mypy_knows_the_types_of_results(tmp_path) -> None:
+    from mypy.options import COMPLETE_FEATURES
+
+    if "TypeForm" not in COMPLETE_FEATURES:
+        pytest.skip("this mypy does not know TypeForm, which a union in `into=` needs")
     command = [sys.executable, "-m", "mypy", "--strict", "--config-file", "", "-c", PROGRAM]
     ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=180, check=False)
     assert ended.returncode == 0, ended.stdout + ended.stderr
