@@ -1,6 +1,7 @@
 """`--shard I/N` runs each test in exactly one job."""
 
 import argparse
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -38,8 +39,14 @@ def test_a_shard_that_does_not_exist_is_rejected(text):
         parse_shard(text)
 
 
-def test_the_workflow_runs_every_shard():
-    job = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())["jobs"]["slow"]
+@pytest.mark.parametrize("name", ["slow", "portable-slow", "lowest-slow"])
+def test_the_workflow_runs_every_shard(name):
+    job = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())["jobs"][name]
     shards = [parse_shard(each) for each in job["strategy"]["matrix"]["shard"]]
     assert shards == [(number + 1, len(shards)) for number in range(len(shards))]
-    assert {"run": ".ci/run --slow --shard ${{ matrix.shard }}"} in job["steps"]
+    command = job["steps"][-1]["run"]
+    assert command.endswith(" --shard ${{ matrix.shard }}")
+    if name == "lowest-slow":  # it cannot use the scripts
+        assert re.search(r'tier=slow selection=\((-m ".+?")', (ROOT / "tools/test").read_text())[1] in command
+    else:
+        assert command == ".ci/run --slow --shard ${{ matrix.shard }}"
