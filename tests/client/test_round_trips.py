@@ -48,6 +48,8 @@ def test_an_object_is_read_as_it_was_put_or_updated(thread_cluster):
             stored = table.codec.item(written)
             await db.put_item(TableName="objects", Item={"id": {"S": "put"}, **stored})
             await table.delete({"id": "set"})
+            if not stored:  # only empty sets: the update has only REMOVE, which creates no item
+                await table.put({"id": "set"})
             values = {
                 each.attribute: getattr(written, name) for name, each in table.codec.fields(cls).items()
             }
