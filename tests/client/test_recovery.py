@@ -10,6 +10,7 @@ import attrs
 import botocore.config
 import botocore.exceptions
 import botocore.session
+import botocore.utils
 import pytest
 
 from trinamo.client import Add, Attr, ClientError, Policy, Set, SystemEnvironment, connect
@@ -153,6 +154,8 @@ FINAL = (
     " InvalidSignatureException ItemCollectionSizeLimitExceededException"
 )
 RETRIES_429 = tuple(map(int, botocore.__version__.split(".")[:2])) >= (1, 44)
+# botocore 1.45.11 retries after an expired token, and first renews its credentials. 1.44.23 does neither.
+RETRIES_EXPIRED = hasattr(botocore.utils, "INVALID_CREDENTIAL_ERROR_CODES")
 CASES = {
     **{code: Case([failure(code)], RETRIED) for code in TEMPORARY.split()},
     **{code: Case([failure(code)], (code, 1)) for code in FINAL.split()},
@@ -192,16 +195,20 @@ CASES = {
         (RETRIED, "A quota does not pass within seconds."),
     ),
     "expired token": Case(
-        [EXPIRED], RETRIED, (("ExpiredTokenException", 1), "botocore renews only by its own clock."), "add"
+        [EXPIRED],
+        RETRIED,
+        None if RETRIES_EXPIRED else (("ExpiredTokenException", 1), "botocore renews only by its own clock."),
+        "add",
     ),
     "always expired": Case(
         [EXPIRED] * 9,
         ("ExpiredTokenException", 2),
-        (("ExpiredTokenException", 1), "New credentials get one attempt."),
+        (("ExpiredTokenException", ATTEMPTS if RETRIES_EXPIRED else 1), "New credentials get one attempt."),
     ),
     "expired, no renewal": Case(
         [EXPIRED],
         ("ExpiredTokenException", 1),
+        (RETRIED, "DynamoDB would reject the same token again.") if RETRIES_EXPIRED else None,
         credentials=(
             (
                 200,
