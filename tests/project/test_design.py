@@ -47,7 +47,7 @@ def test_a_citation_of_nothing_is_reported(text: str) -> None:
     assert list(broken_citations(f"# {text}: so it is")) == [text]
 
 
-# benchmarks.md is a generated list of flags, not a design.
+# benchmarks.md is a generated list of commands, not a design.
 @pytest.mark.parametrize(
     "page", sorted({*DESIGN.glob("*.md")} - {DESIGN / "benchmarks.md"}), ids=lambda page: page.stem
 )
