@@ -264,7 +264,7 @@ def rules() -> Iterator[str]:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
-    yield "The fixed functions retry their transactions with the helper `transact` of [the fixed library](../examples/library_fixed.py). It returns False if a condition fails."
+    yield "The fixed functions retry their transactions with the helper [`transact`](../recipes/transact.py), which returns False if a condition fails. `db` is a boto3 resource."
     for kind, _ in kinds:
         yield from explained(kind)
     yield "## The adviser"

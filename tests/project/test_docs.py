@@ -51,6 +51,17 @@ def test_the_tutorial_shows_the_helper_that_other_pages_link_to() -> None:
     assert (DOCS / "recipes/transact.py").read_text().endswith(shown)
 
 
+def test_the_fixed_library_has_a_copy_of_that_helper() -> None:
+    """Only the signature differs, by its type annotations."""
+    recipe = (DOCS / "recipes/transact.py").read_text()
+    library = (DOCS / "examples/library_fixed.py").read_text()
+    plain = "def transact(client, actions, seconds=20):"
+    annotated = "def transact(client: Any, actions: list[Any], seconds: float = 20) -> bool:"
+    constants, body = recipe[recipe.index("CONFLICTS =") :].split(plain)
+    assert constants in library
+    assert annotated + body in library
+
+
 def is_part(code: str, text: str) -> bool:
     """A page may leave out the indentation."""
     return any(textwrap.indent(code, " " * width) in text for width in range(0, 17, 2))
