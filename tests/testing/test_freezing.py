@@ -70,6 +70,27 @@ def test_a_run_of_one_test_skips_collections_and_keeps_the_threshold(tmp_path, t
     assert "frozen: True full collection: False" in printed
 
 
+TWO_TESTS = """
+import gc, conftest
+{imports}
+
+def test_first(dynamodb_url):
+    gc.disable()
+    conftest.generations.clear()
+
+def test_second(dynamodb_url):
+    assert conftest.generations == [2, 2]  # the start and the end of one full collection
+"""
+HYPOTHESIS = "import os; os.remove('.guard/hypothesis.py'); import hypothesis"  # fresh_project.py hides it
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("imports", ["", HYPOTHESIS], ids=["alone", "with_hypothesis"])
+def test_one_full_collection_precedes_the_freeze(tmp_path, imports):
+    write(tmp_path, {"conftest.py": CONFTEST, "test_it.py": TWO_TESTS.format(imports=imports)})
+    assert "2 passed" in (printed := pytest_run(tmp_path)), printed
+
+
 EVENTS = """
 import dataclasses
 
