@@ -129,6 +129,13 @@ test("fault", () => faults.throttle({ table: "Passes" }));
 fails("right", async () => { await triggers.add("users", ignore); await faults.throttle({ table: "passes" }); });
 fails("records in flight", async () => { await triggers.add("users", () => put("x", "passes")); await put("y"); });
 fails("child process", () => require("node:child_process").execFileSync("node", ["--version"], { env: process.env }));
+for (const ending of ["kept", "used up", "removed"]) {
+  test(`fired and ${ending}`, async () => {
+    const fault = await faults.failBefore({ table: "absent", count: ending === "used up" ? 1 : 9 });
+    await new DynamoDB({ maxAttempts: 1 }).scan({ TableName: "absent" }).catch(ignore);
+    if (ending === "removed") await fault.remove();
+  });
+}
 test("later and deleted", async () => {
   await faults.delay({ table: "brief", ms: 1 });
   await create("brief");
@@ -147,7 +154,7 @@ def lines(request, workspace):
         (project.folder / f"hinted-{name}.test.js").write_text(prelude + PRELUDE + text)
     with serving("--init", str(project.folder / "hints.json")) as server:
         output = project.run(*command, "hinted-", status=1, TRINAMO_URL=server.url)
-    assert re.search(r"Tests:? +22 failed\W+16 passed", output), output
+    assert re.search(r"Tests:? +22 failed\W+19 passed", output), output
     return re.findall(r"trinamo: (.*)", output)
 
 

@@ -55,17 +55,21 @@ async function add(verb: string, fields: object): Promise<Fault> {
   const { lagMs, ...others } = fields as { lagMs?: number };
   const body = { ...others, lag_ms: lagMs, verb, sandbox: (await sandbox.open()).id };
   const { id } = await control<{ id: string }>(server, "POST", "faults", body);
+  const fired = async () => {
+    const { faults } = await sandbox.report<{ faults: { id: string; fired: number }[] }>();
+    const fault = faults.find((each) => each.id === id);
+    if (!fault) throw new Error(`trinamo: the fault ${id} has ended, so its count is no longer known`);
+    return fault.fired;
+  };
   const { table } = fields as Selection;
-  if (table) namedTables.watch({ subject: `the fault ${verb}`, table, needsStream: false, test: running?.test.name });
+  const hasFired = () => fired().then(Boolean, () => false);
+  const use = table && { subject: `the fault ${verb}`, table, needsStream: false, test: running?.test.name, hasFired };
+  if (use) namedTables.watch(use);
   return {
     id,
-    async fired() {
-      const { faults } = await sandbox.report<{ faults: { id: string; fired: number }[] }>();
-      const fault = faults.find((each) => each.id === id);
-      if (!fault) throw new Error(`trinamo: the fault ${id} has ended, so its count is no longer known`);
-      return fault.fired;
-    },
+    fired,
     async remove() {
+      if (use && (await hasFired())) namedTables.forget(use); // the count ends with the fault
       await control(server, "DELETE", `faults/${id}`);
     },
   };

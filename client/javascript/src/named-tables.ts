@@ -16,6 +16,8 @@ export interface Use {
   needsStream: boolean;
   /** Undefined in shared setup. Any test of the file may then create the table. */
   test: string | undefined;
+  /** Some faults fire before the server looks for the table. */
+  hasFired?: () => Promise<boolean>;
 }
 
 const LISTED_MAX = 10;
@@ -43,7 +45,8 @@ export class NamedTables {
       const name = /:table\/([^/]+)/.exec(use.table)?.[1] ?? use.table;
       const hasTable = hadTable || known.tables.includes(name);
       this.#unmet.set(use, hasTable);
-      if (use.needsStream ? known.streams.includes(name) : hasTable) this.forget(use);
+      const isMet = use.needsStream ? known.streams.includes(name) : hasTable;
+      if (isMet || (await use.hasFired?.())) this.forget(use);
       else if (use.test !== undefined || ending === "file") {
         this.forget(use);
         const reason = hasTable ? "has no stream enabled" : `never existed. ${listed(known.tables)}`;
