@@ -199,3 +199,21 @@ def test_the_servers_note_about_a_flag_that_the_runner_lacks_is_left_out(project
     project.configure(init="stack.json")
     assert "--function" in project.run("trinamo", "run", "--", "node", "--version")
     assert "--function" not in project.run("vitest", "run", "empty")
+
+
+def run_passing(project, server, text):
+    command, prelude = RUNNERS["vitest"]
+    (project.folder / "unnoticed.test.js").write_text(prelude + PRELUDE + text)
+    project.run(*command, "unnoticed", TRINAMO_URL=server.url)
+
+
+def test_the_log_of_requests_adds_no_frame_to_an_error_of_the_sdk(project, server):
+    """A stack has ten frames, and the SDK's own leave two for the project."""
+    text = """
+    test("a", async () => {
+      const error = await get("a", "absent").catch((thrown) => thrown);
+      expect(error.stack).toContain("unnoticed.test.js");
+      expect(error.stack).not.toContain("node_modules/trinamo/");
+    });
+    """
+    run_passing(project, server, text)

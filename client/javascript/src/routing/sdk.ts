@@ -90,20 +90,25 @@ function routed(send: Client["send"]): Client["send"] {
   };
 }
 
-/** `next` includes the SDK's parser. `entry` returns the log's entry for the latest attempt. */
+/**
+ * `next` includes the SDK's parser. `entry` returns the log's entry for the latest attempt.
+ *
+ * An `await` would add a frame to the stack of each error, and push the test's line out of its ten frames.
+ */
 function notingResult(next: Handler, entry: () => Sent | undefined): Handler {
-  return async (args) => {
-    try {
-      const response = await next(args);
-      const sent = entry();
-      if (sent) sent.result = resultOf(sent.operation, (response as { output?: Output }).output ?? {});
-      return response;
-    } catch (error) {
-      const sent = entry();
-      if (sent) sent.result = resultOfError(error);
-      throw error;
-    }
-  };
+  return (args) =>
+    Promise.resolve(next(args)).then(
+      (response) => {
+        const sent = entry();
+        if (sent) sent.result = resultOf(sent.operation, (response as { output?: Output }).output ?? {});
+        return response;
+      },
+      (error) => {
+        const sent = entry();
+        if (sent) sent.result = resultOfError(error);
+        throw error;
+      },
+    );
 }
 
 /** An early document command ignores its own stack. That of the client can serve, since `send` reads it before it returns. */
