@@ -217,3 +217,15 @@ def test_the_log_of_requests_adds_no_frame_to_an_error_of_the_sdk(project, serve
     });
     """
     run_passing(project, server, text)
+
+
+def test_the_log_of_requests_does_not_advance_a_handwritten_clock(project, server):
+    text = """
+    test("a", async () => {
+      const { now } = Date, callers = [];
+      Date.now = () => callers.push(new Error().stack.split("\\n")[2]);
+      await get("a", "notes").finally(() => { Date.now = now; });
+      expect(callers.filter((each) => each.includes("node_modules/trinamo/"))).toEqual([]);
+    });
+    """
+    run_passing(project, server, text)

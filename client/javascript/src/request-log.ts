@@ -82,7 +82,14 @@ function testsNow(): number {
   };
   if (mock) return Number(mock.results?.at(-1)?.value);
   if ("isSinonProxy" in Date.now) return Number(lastCall?.returnValue);
-  return Date.now();
+  const isHandwritten = isBuiltIn(Date) && !isBuiltIn(Date.now); // fake timers replace the whole class
+  return isHandwritten ? Number.NaN : Date.now();
+}
+
+/** A proxy also shows native code, but no name. */
+function isBuiltIn(value: unknown): boolean {
+  if (typeof value !== "function") return false;
+  return /^function \w+\(\) \{ \[native code\]/.test(Function.prototype.toString.call(value));
 }
 
 export function resultOf(operation: string, output: Output): Result {
