@@ -9,9 +9,11 @@ pytestmark = pytest.mark.slow
 
 APP = """
 import boto3, clock
+from contextlib import suppress
 from datetime import UTC, datetime
 
 rows = boto3.resource("dynamodb", "us-east-1").Table("rows")
+Refused = rows.meta.client.exceptions.ConditionalCheckFailedException
 
 def load(key, consistent=False):
     return rows.get_item(Key={"id": key}, ConsistentRead=consistent).get("Item")
@@ -63,6 +65,16 @@ def renew(key):
 
 def extend(key):
     rows.update_item(Key={"id": key}, UpdateExpression="ADD ends :more", ExpressionAttributeValues={":more": 5})
+
+def beat(key, now):
+    while True:
+        old = load(key, True)["seq"]
+        with suppress(Refused):
+            rows.put_item(
+                Item={"id": key, "seen": now, "seq": old + 1}, ConditionExpression="seq = :old",
+                ExpressionAttributeValues={":old": old},
+            )
+            return
 
 def count_bytes(key):
     rows.put_item(Item={"id": key, "used": load(key, True)["used"] + 1})
@@ -123,6 +135,10 @@ def test_renew():
 def test_extend():
     app.rows.put_item(Item={"id": "j", "ends": clock.now()})
     app.extend("j")
+
+def test_beat():
+    app.rows.put_item(Item={"id": "n", "seen": 1_800_000_000, "seq": 4})
+    app.beat("n", 1_800_000_005)
 
 def test_count_bytes():
     app.rows.put_item(Item={"id": "k", "used": 1_800_000_000})
