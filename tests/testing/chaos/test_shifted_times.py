@@ -66,6 +66,17 @@ def renew(key):
 def extend(key):
     rows.update_item(Key={"id": key}, UpdateExpression="ADD ends :more", ExpressionAttributeValues={":more": 5})
 
+def reap(key, now):
+    if load(key, True)["ends"] < now:
+        rows.update_item(Key={"id": key}, UpdateExpression="SET alive = :no", ExpressionAttributeValues={":no": False})
+
+def prolong(key, ends):
+    with suppress(Refused):
+        rows.update_item(
+            Key={"id": key}, UpdateExpression="SET ends = :ends", ConditionExpression="alive = :yes",
+            ExpressionAttributeValues={":ends": ends, ":yes": True},
+        )
+
 def beat(key, now):
     while True:
         old = load(key, True)["seq"]
@@ -136,6 +147,11 @@ def test_extend():
     app.rows.put_item(Item={"id": "j", "ends": clock.now()})
     app.extend("j")
 
+def test_reap():
+    app.rows.put_item(Item={"id": "m", "alive": True, "ends": 1_800_000_000})
+    app.prolong("m", 1_800_009_000)
+    app.reap("m", 1_800_000_100)
+
 def test_beat():
     app.rows.put_item(Item={"id": "n", "seen": 1_800_000_000, "seq": 4})
     app.beat("n", 1_800_000_005)
@@ -162,6 +178,12 @@ def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_
         "test_keep_the_newest": True,
         "test_count_bytes": True,
     }
+
+
+def test_ending_a_lease_that_was_just_prolonged_is_a_race(tmp_path):
+    write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": TESTS})
+    result = run(tmp_path, "--dynamodb-chaos-only=race", "-k", "test_reap", STEP="0")
+    assert levels(result) == {"test_reap": True}, result.output
 
 
 def levels(result):
