@@ -87,6 +87,9 @@ def beat(key, now):
             )
             return
 
+def count_visit(key):
+    beat(key, clock.now())
+
 def count_bytes(key):
     rows.put_item(Item={"id": key, "used": load(key, True)["used"] + 1})
 """
@@ -156,6 +159,10 @@ def test_beat():
     app.rows.put_item(Item={"id": "n", "seen": 1_800_000_000, "seq": 4})
     app.beat("n", 1_800_000_005)
 
+def test_count_visit():
+    app.rows.put_item(Item={"id": "o", "seen": clock.now() - 1, "seq": 4})
+    app.count_visit("o")
+
 def test_count_bytes():
     app.rows.put_item(Item={"id": "k", "used": 1_800_000_000})
     app.count_bytes("k")
@@ -166,7 +173,8 @@ def test_count_bytes():
 def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_path, step):
     write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": TESTS})
     stale = run(tmp_path, "--dynamodb-chaos-only=stale_reads,lost_answer", STEP=step)
-    assert levels(stale) == {"test_record": True, "test_renew": True, "test_extend": True}, stale.output
+    bugs = ["test_record", "test_renew", "test_extend", "test_count_visit"]
+    assert levels(stale) == dict.fromkeys(bugs, True), stale.output
     [renewal] = stale.of("test_renew")
     assert "a write that its check should have prevented" in renewal.text
     races = run(tmp_path, "--dynamodb-chaos-only=race", "-k", "upsert or slide or newest or bytes", STEP=step)
