@@ -87,6 +87,12 @@ def beat(key, now):
             )
             return
 
+def beat_at(key, moment):
+    beat(key, moment.isoformat())
+
+def beat_in_ms(key, now):
+    beat(key, int(now * 1000))
+
 def count_visit(key):
     beat(key, clock.now())
 
@@ -103,6 +109,7 @@ def now():
 """
 TESTS = """
 import app, clock, pytest
+from datetime import datetime
 from tables import table
 
 pytestmark = pytest.mark.dynamodb(tables=[table("rows")])
@@ -158,6 +165,14 @@ def test_reap():
 def test_beat():
     app.rows.put_item(Item={"id": "n", "seen": 1_800_000_000, "seq": 4})
     app.beat("n", 1_800_000_005)
+
+def test_beat_at():
+    app.rows.put_item(Item={"id": "p", "seen": "2030-01-03T10:00:00+00:00", "seq": 4})
+    app.beat_at("p", datetime.fromisoformat("2030-01-03T10:00:05Z"))
+
+def test_beat_in_ms():
+    app.rows.put_item(Item={"id": "q", "seen": 1_800_000_000_000, "seq": 4})
+    app.beat_in_ms("q", 1_800_000_005.5)
 
 def test_count_visit():
     app.rows.put_item(Item={"id": "o", "seen": clock.now() - 1, "seq": 4})
