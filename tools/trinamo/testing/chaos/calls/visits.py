@@ -118,14 +118,11 @@ class Visits:
         return answer
 
     def _begin(self, entry: FrameType, first: SdkCall) -> Visit:
-        name, performer = (
-            self.next_name(first.stack),
-            None if self._journal is None else Performer(self._journal),
-        )
+        name = self.next_name(first.stack)
         self._counts[name[0]] += 1
-        self.by_entry[entry] = Visit(
-            name, entry.f_code, first, performer, performer.run.requests if performer else []
-        )
+        performer = None if self._journal is None else Performer(self._journal)
+        requests = performer.run.requests if performer else []
+        self.by_entry[entry] = Visit(name, entry.f_code, first, performer, requests)
         return self.by_entry[entry]
 
 
