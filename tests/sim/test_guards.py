@@ -1,5 +1,6 @@
 """Claims about the guards: everything real raises inside a simulation, and nowhere else."""
 
+import inspect
 import os
 import random
 import secrets
@@ -18,7 +19,7 @@ import pytest
 import trio
 
 from trinamo.sim.world.deterministic import run_deterministically
-from trinamo.sim.world.guards import NotSimulated
+from trinamo.sim.world.guards import NotSimulated, forbid_real_world
 
 REAL: dict[str, Callable[[], Any]] = {
     "the wall clock": lambda: time.time(),
@@ -88,3 +89,17 @@ def test_afterwards_and_in_other_threads_all_is_as_it_was() -> None:
     run_deterministically("1", act)
     thread.join()
     assert seen[0] <= time.time()
+
+
+def test_no_guard_outlasts_its_simulation() -> None:
+    """A cluster in virtual time would take a guard of `time.time` for a test's mock, and no longer replay its seed."""
+    run_deterministically("1", trio.lowlevel.checkpoint)
+    assert inspect.isbuiltin(time.time)
+
+
+def test_the_end_of_one_simulation_leaves_the_guards_of_another() -> None:
+    with forbid_real_world():
+        with forbid_real_world():
+            pass
+        with pytest.raises(NotSimulated):
+            time.time()

@@ -1,7 +1,7 @@
 """Inside a simulation, the real clock, random numbers, threads, sockets and processes raise an error.
 
 A run that used any of them could not be replayed. Ruff finds most uses in our source; the guards also find those in
-libraries. They are installed by the first simulation of a process, and act only in threads that run one.
+libraries. They are installed while any simulation runs, and act only in threads that run one.
 """
 
 import functools
@@ -47,6 +47,9 @@ _FUNCTIONS: Final[tuple[tuple[Any, str], ...]] = (
 
 _inside = threading.local()
 _originals: dict[tuple[Any, str], Callable[..., Any]] = {}
+_guards: dict[tuple[Any, str], Callable[..., Any]] = {}
+_simulations = 0
+_changing = threading.Lock()
 
 
 class NotSimulated(RuntimeError):
@@ -63,16 +66,32 @@ def forbid_real_world() -> Iterator[None]:
         yield
     finally:
         _inside.now = before
+        _remove()
 
 
 def _install() -> None:
-    if not _originals:
-        sys.addaudithook(_hear)
-    for module, name in _FUNCTIONS:
-        function = getattr(module, name)
-        # The end of a freeze by freezegun restores the functions that it saw at its import, which removes their guards.
-        if function is _originals.setdefault((module, name), function) or inspect.isbuiltin(function):
-            setattr(module, name, _guarded(f"{module.__name__}.{name}", function))
+    global _simulations
+    with _changing:
+        _simulations += 1
+        if not _originals:
+            sys.addaudithook(_hear)
+        for module, name in _FUNCTIONS:
+            function = getattr(module, name)
+            # A test's replacement gets no guard.
+            if function is _originals.setdefault((module, name), function) or inspect.isbuiltin(function):
+                _guards[module, name] = _guarded(f"{module.__name__}.{name}", function)
+                setattr(module, name, _guards[module, name])
+
+
+def _remove() -> None:
+    """Restore the functions after the last simulation. Other code would take a guard for a test's mock."""
+    global _simulations
+    with _changing:
+        _simulations -= 1
+        while _guards and not _simulations:
+            (module, name), guard = _guards.popitem()
+            if getattr(module, name) is guard:
+                setattr(module, name, guard.__wrapped__)
 
 
 def _hear(event: str, _: tuple[Any, ...]) -> None:
