@@ -1,4 +1,4 @@
-"""A `Date` among a call's arguments is the test's choice, so it is data however small its step is."""
+"""A time that the test has chosen is data, however small its step is. A tick of the machine's clock is not."""
 
 import json
 
@@ -10,6 +10,7 @@ from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
 
+COMMAND = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer", "--", "vitest", "run")
 APP = """
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
@@ -29,28 +30,56 @@ export async function beat({ id, moment }) {
     }
   }
 }
+
+export async function beatNow(id) {
+  await beat({ id, moment: new Date(Math.floor(Date.now() / 1000) * 1000) });
+}
 """
 TESTS = """
-import { beat, db } from "./app.js";
+import { beat, beatNow, db } from "./app.js";
+
+const store = (seen) => db.put({ TableName: "tills", Item: { id: "north", seen: new Date(seen).toISOString(), seq: 4 } });
 
 test("beat", async () => {
-  await db.put({ TableName: "tills", Item: { id: "north", seen: "2030-01-03T10:00:00.000Z", seq: 4 } });
-  await beat({ id: "north", moment: new Date("2030-01-03T10:00:05Z") });
+  %s
 });
 """
+CHOSEN_TIMES = {
+    "an argument": """
+  await store("2030-01-03T10:00:00Z");
+  await beat({ id: "north", moment: new Date("2030-01-03T10:00:05Z") });""",
+    "a faked date": """
+  await store("2030-01-03T10:00:00Z");
+  vi.useFakeTimers({ toFake: ["Date"], now: new Date("2030-01-03T10:00:01Z") });
+  await beatNow("north");
+  vi.useRealTimers();""",
+}
+TICK = """
+  await store(Math.floor(Date.now() / 1000 - 1) * 1000);
+  await beatNow("north");"""
 
 
-def test_a_heartbeat_may_retry_under_an_optimistic_lock(workspace, tmp_path):
+@pytest.mark.parametrize("source", CHOSEN_TIMES)
+def test_a_heartbeat_may_retry_under_an_optimistic_lock(workspace, tmp_path, source):
+    output = project_of(workspace, tmp_path, CHOSEN_TIMES[source]).run(*COMMAND)
+    assert "repeating the calls of 1 test" in output
+    assert "trinamo: no findings" in output
+
+
+def test_a_tick_hides_no_counter_that_is_retried(workspace, tmp_path):
+    output = project_of(workspace, tmp_path, TICK).run(*COMMAND, status=1)
+    assert "the code applied the change again" in " ".join(output.split())
+
+
+def project_of(workspace, folder, test):
     files = {
         "app.js": APP,
-        "app.test.js": TESTS,
+        "app.test.js": TESTS % test,
         "tills.json": json.dumps(TABLE),
         "vitest.config.mjs": 'export default { test: { globals: true, setupFiles: ["trinamo/vitest"] } };',
     }
     for name, text in files.items():
-        (tmp_path / name).write_text(text)
-    project = Project(workspace, tmp_path)
+        (folder / name).write_text(text)
+    project = Project(workspace, folder)
     project.configure(init="tills.json")
-    output = project.run("trinamo", "run", "--chaos", "--chaos-only", "lost_answer", "--", "vitest", "run")
-    assert "repeating the calls of 1 test" in output
-    assert "trinamo: no findings" in output
+    return project

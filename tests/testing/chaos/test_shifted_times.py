@@ -8,7 +8,7 @@ from testing.fresh_project import write
 pytestmark = pytest.mark.slow
 
 APP = """
-import boto3, clock
+import boto3, clock, time
 from contextlib import suppress
 from datetime import UTC, datetime
 
@@ -93,8 +93,20 @@ def beat_at(key, moment):
 def beat_in_ms(key, now):
     beat(key, int(now * 1000))
 
-def count_visit(key):
+def beat_of(device):
+    beat(device.key, device.seen)
+
+def seconds():
+    return int(time.time())
+
+def beat_now(key):
+    beat(key, seconds())
+
+def beat_by_the_clock(key):
     beat(key, clock.now())
+
+def count_visit(key):
+    beat(key, seconds())
 
 def count_bytes(key):
     rows.put_item(Item={"id": key, "used": load(key, True)["used"] + 1})
@@ -108,8 +120,9 @@ def now():
     return next(readings)
 """
 TESTS = """
-import app, clock, pytest
+import app, clock, pytest, time
 from datetime import datetime
+from types import SimpleNamespace
 from tables import table
 
 pytestmark = pytest.mark.dynamodb(tables=[table("rows")])
@@ -174,13 +187,34 @@ def test_beat_in_ms():
     app.rows.put_item(Item={"id": "q", "seen": 1_800_000_000_000, "seq": 4})
     app.beat_in_ms("q", 1_800_000_005.5)
 
+def test_beat_of():
+    app.rows.put_item(Item={"id": "r", "seen": 1_800_000_000, "seq": 4})
+    app.beat_of(SimpleNamespace(key="r", seen=1_800_000_005))
+
+def test_beat_with_a_patched_clock(monkeypatch):
+    app.rows.put_item(Item={"id": "s", "seen": 1_800_000_000, "seq": 4})
+    monkeypatch.setattr(clock, "now", lambda: 1_800_000_005)
+    app.beat_by_the_clock("s")
+
 def test_count_visit():
-    app.rows.put_item(Item={"id": "o", "seen": clock.now() - 1, "seq": 4})
+    app.rows.put_item(Item={"id": "o", "seen": int(time.time()) - 1, "seq": 4})
     app.count_visit("o")
 
 def test_count_bytes():
     app.rows.put_item(Item={"id": "k", "used": 1_800_000_000})
     app.count_bytes("k")
+"""
+STEPPED_TESTS = """
+import app, freezegun, pytest, time, time_machine
+from tables import table
+from unittest import mock
+
+pytestmark = pytest.mark.dynamodb(tables=[table("rows")])
+
+def test_beat():
+    app.rows.put_item(Item={{"id": "a", "seen": 1_800_000_000, "seq": 4}})
+    with {clock}:
+        app.beat_now("a")
 """
 
 
@@ -201,6 +235,21 @@ def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_
         "test_keep_the_newest": True,
         "test_count_bytes": True,
     }
+
+
+@pytest.mark.parametrize(
+    "clock",
+    [
+        'freezegun.freeze_time("2027-01-15T08:00:01Z")',
+        "time_machine.travel(1_800_000_005, tick=False)",
+        'mock.patch("time.time", return_value=1_800_000_005)',
+    ],
+)
+def test_a_heartbeat_may_retry_after_the_test_has_stepped_the_clock(tmp_path, clock):
+    write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": STEPPED_TESTS.format(clock=clock)})
+    result = run(tmp_path, "--dynamodb-chaos-only=lost_answer", STEP="0")
+    assert levels(result) == {}, result.output
+    assert "no findings" in result.output
 
 
 def test_ending_a_lease_that_was_just_prolonged_is_a_race(tmp_path):

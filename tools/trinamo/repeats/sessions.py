@@ -53,7 +53,7 @@ class Order(NamedTuple):
     is_made_up: bool = False
     """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
     late_s: float = 0.0
-    """As in `Plan`. It is set only for an adapter that reports `Result.skipped_s`."""
+    """As in `Plan`. It exceeds a second only for an adapter that reports `Result.skipped_s`."""
     is_watched: bool = False
     """As in `Plan`."""
 

@@ -48,8 +48,8 @@ export function withFreshBody(value: unknown): unknown {
   return tryRead(() => Reflect.construct(value.constructor, [value.clone()])) ?? value;
 }
 
-/** With `isArgument`, only what `replaced` can change is kept. `times` then gets each `Date`, in milliseconds. */
-export function plain(root: unknown, isArgument = false, times: number[] = []): unknown {
+/** With `isArgument`, only what `replaced` can change is kept. */
+export function plain(root: unknown, isArgument = false): unknown {
   let left = VALUES_MAX;
   function convert(value: unknown, outer: object[]): unknown {
     if (typeof value === "string") return wellFormed(value);
@@ -58,7 +58,6 @@ export function plain(root: unknown, isArgument = false, times: number[] = []): 
     if (typeof value === "function" || outer.includes(value) || outer.length >= DEPTH_MAX || left-- < 0) return null;
     const inner = (each: unknown) => tryRead(() => convert(each, [...outer, value])) ?? null;
     if (Array.isArray(value) || types.isSet(value)) return [...value].map(inner);
-    if (isArgument && types.isDate(value)) times.push(value.getTime());
     if (isArgument && !isPlain(value)) return null;
     if (types.isUint8Array(value)) return Buffer.from(value).toString("latin1");
     if (!isError(value) && "toJSON" in value && typeof value.toJSON === "function") return inner(value.toJSON());

@@ -5,7 +5,7 @@ same outcome, as it would be within one second. A lease that moves by 30 seconds
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -44,12 +44,6 @@ def shifts(old: Sequence[object], new: Sequence[object]) -> list[Decimal]:
 
 def is_slightly_later(old: object, new: object) -> bool:
     return any(0 < each < SHIFT_LIMIT_S for each in shifts([old], [new]))
-
-
-def is_among(time: object, values: Iterable[object]) -> bool:
-    """Whether one of the values is the same second as a time, in any unit or format."""
-    seconds = seconds_of(time)
-    return seconds is not None and int(seconds) in {int(each) for each in map(seconds_of, values) if each}
 
 
 def refreshed_times(run: Run, other: Run) -> dict[object, object]:
