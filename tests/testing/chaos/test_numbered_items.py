@@ -46,6 +46,24 @@ def label_after_update(key):
     _set(key, "label", "for " + _get(key)["city"], ConditionExpression="attribute_exists(id)")
 
 
+def by_code(city):
+    number = _count("codes")
+    table.put_item(Item={"id": (key := "ABCDEF"[number]), "number": number, "city": city})
+    return key
+
+
+def label_after_code(key):
+    _set(key, "label", "via " + _get(key)["city"], ConditionExpression="attribute_exists(id)")
+
+
+def revise(key, city):
+    table.put_item(Item={"id": key, "city": city, "revision": _count("revisions"), "archived": False})
+
+
+def archive(key):
+    table.put_item(Item=_get(key) | {"archived": True})
+
+
 def scan(depot):
     table.put_item(Item={"id": uuid4().hex, "number": _count(depot)})
 
@@ -87,6 +105,30 @@ def test_label_after_update(updated):
     app.label_after_update(updated)
 
 
+@pytest.fixture
+def coded():
+    return app.by_code("Turin")
+
+
+def test_code():
+    app.by_code("Oslo")
+
+
+def test_label_after_code(coded):
+    app.label_after_code(coded)
+
+
+def test_revise():
+    app.table.put_item(Item={"id": "route", "city": "Turin", "revision": 1, "archived": False})
+    app.table.put_item(Item={"id": "revisions", "n": 1})
+    app.revise("route", "Oslo")
+
+
+def test_archive():
+    app.table.put_item(Item={"id": "route", "city": "Turin", "revision": 1, "archived": False})
+    app.archive("route")
+
+
 def test_scan():
     app.scan("depot")
 
@@ -103,7 +145,7 @@ def parcels(tmp_path_factory):
     return run(folder, "--trinamo", "--dynamodb-chaos-only=race", AWS_DEFAULT_REGION="us-east-1")
 
 
-@pytest.mark.parametrize("function", ["label_after_put", "label_after_update"])
+@pytest.mark.parametrize("function", ["label_after_put", "label_after_update", "label_after_code"])
 def test_the_creator_of_the_next_item_is_no_second_caller(parcels, function):
     assert f"test_{function}" in parcels.tests
     assert not parcels.of(f"test_{function}"), parcels.output
@@ -113,3 +155,9 @@ def test_a_caller_that_counts_and_adds_an_item_still_races_for_its_counter(parce
     [found] = parcels.of("test_round_down")
     assert found.confirmed, parcels.output
     assert "a call of scan" in found.text
+
+
+def test_a_caller_that_stores_its_number_under_a_fixed_key_still_races(parcels):
+    [found] = parcels.of("test_archive")
+    assert found.confirmed, parcels.output
+    assert "a call of revise" in found.text
