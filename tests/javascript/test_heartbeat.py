@@ -53,6 +53,11 @@ CHOSEN_TIMES = {
   vi.useFakeTimers({ toFake: ["Date"], now: new Date("2030-01-03T10:00:01Z") });
   await beatNow("north");
   vi.useRealTimers();""",
+    "a faked date that advances": """
+  await store("2030-01-03T10:00:00Z");
+  vi.useFakeTimers({ shouldAdvanceTime: true, now: new Date("2030-01-03T10:00:02Z") });
+  await beatNow("north");
+  vi.useRealTimers();""",
 }
 TICK = """
   await store(Math.floor(Date.now() / 1000 - 1) * 1000);

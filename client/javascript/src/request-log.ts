@@ -86,6 +86,10 @@ function testsNow(): number {
   return isHandwritten ? Number.NaN : Date.now();
 }
 
+export function isDateFaked(): boolean {
+  return !isBuiltIn(Date) || !isBuiltIn(Date.now);
+}
+
 /** A proxy also shows native code, but no name. */
 function isBuiltIn(value: unknown): boolean {
   if (typeof value !== "function") return false;

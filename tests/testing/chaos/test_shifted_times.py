@@ -102,6 +102,10 @@ def seconds():
 def beat_now(key):
     beat(key, seconds())
 
+def beat_and_log(key, now):
+    beat(key, now)
+    rows.put_item(Item={"id": "gateway", "seen": seconds()})
+
 def beat_by_the_clock(key):
     beat(key, clock.now())
 
@@ -191,6 +195,10 @@ def test_beat_of():
     app.rows.put_item(Item={"id": "r", "seen": 1_800_000_000, "seq": 4})
     app.beat_of(SimpleNamespace(key="r", seen=1_800_000_005))
 
+def test_beat_and_log():
+    app.rows.put_item(Item={"id": "t", "seen": 1_800_000_000, "seq": 4})
+    app.beat_and_log("t", 1_800_000_005)
+
 def test_beat_with_a_patched_clock(monkeypatch):
     app.rows.put_item(Item={"id": "s", "seen": 1_800_000_000, "seq": 4})
     monkeypatch.setattr(clock, "now", lambda: 1_800_000_005)
@@ -243,6 +251,8 @@ def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_
         'freezegun.freeze_time("2027-01-15T08:00:01Z")',
         "time_machine.travel(1_800_000_005, tick=False)",
         'mock.patch("time.time", return_value=1_800_000_005)',
+        "time_machine.travel(1_800_000_002)",
+        'mock.patch("time.time", lambda real=time.time, began=time.time(): 1_800_000_002 + real() - began)',
     ],
 )
 def test_a_heartbeat_may_retry_after_the_test_has_stepped_the_clock(tmp_path, clock):

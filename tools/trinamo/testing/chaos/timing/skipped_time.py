@@ -54,8 +54,6 @@ class SkippedTime:
     """
 
     def __init__(self, late_s: float = 0.0) -> None:
-        if late_s and frozen_time() is not None:  # a clock that the test has frozen stays as it is
-            late_s = 0.0
         self.lead = _Lead(late_s)
         """The lead of the thread or task that makes the call. The others have at least this lead."""
         self.longest_s = late_s
