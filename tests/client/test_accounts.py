@@ -7,10 +7,11 @@ import time
 
 import anyio
 import pytest
+import time_machine
 
 from cli.calls import error_of, output_of
 from client.aws import CONTAINER_TOKEN, serving_aws
-from client.test_aws import Later, in_iso, list_tables, use
+from client.test_aws import in_iso, list_tables, use
 from trinamo.client import NoCredentials
 from trinamo.client.connection import endpoints
 
@@ -98,14 +99,14 @@ def test_a_process_comes_before_keys_in_the_config_file(aws, write, tmp_path):
 
 
 def test_a_role_is_renewed_while_other_tasks_go_on(aws, write):
-    aws.give("FIRST", "r", "t", in_seconds(850))  # botocore renews them within the last 15 minutes
+    aws.give("FIRST", "r", "t", in_seconds(850))
     aws.give("SECOND", "r", "u", in_seconds(9_000))
     write(f"[default]\n{ROLE_OF_BASE}")
-    later, asked, answer = Later(), threading.Event(), threading.Event()
+    asked, answer = threading.Event(), threading.Event()
 
     async def scenario(db):
         await db.list_tables()
-        later.later = 600.0
+        clock.shift(600)  # botocore's clock too, since it may renew them only in the last five minutes
         aws.before_sts = lambda: (asked.set(), answer.wait(20))
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(list_tables, db)
@@ -113,7 +114,8 @@ def test_a_role_is_renewed_while_other_tasks_go_on(aws, write):
             await db.list_tables()  # STS has not answered yet
             answer.set()
 
-    use("asyncio", scenario, environment=later)
+    with time_machine.travel(time.time()) as clock:
+        use("asyncio", scenario)
     assert signers(aws) == ["FIRST", "FIRST", "SECOND"]
 
 
