@@ -1,6 +1,7 @@
 /** The latest requests of a file, from which hints explain a failed test. */
 
 import { runInThisContext } from "node:vm";
+import { testsNow } from "./faked-date.js";
 import type { Suite, Test } from "./plan.js";
 
 /** "missed": a read found nothing, or a condition failed. "unknown" also stands for all other errors. */
@@ -71,29 +72,6 @@ export class RequestLog {
 
 function isSuccessfulRead({ operation, result }: Sent): boolean {
   return result === "done" && /Get|Query|Scan|Describe|List/.test(operation);
-}
-
-/** A call of a mocked `Date.now` would use up a value that is meant for the code under test. */
-function testsNow(): number {
-  if (typeof Date.now !== "function") return Number.NaN; // a mock of the whole class
-  const { mock, lastCall } = Date.now as {
-    mock?: { results?: { value: unknown }[] };
-    lastCall?: { returnValue: unknown };
-  };
-  if (mock) return Number(mock.results?.at(-1)?.value);
-  if ("isSinonProxy" in Date.now) return Number(lastCall?.returnValue);
-  const isHandwritten = isBuiltIn(Date) && !isBuiltIn(Date.now); // fake timers replace the whole class
-  return isHandwritten ? Number.NaN : Date.now();
-}
-
-export function isDateFaked(): boolean {
-  return !isBuiltIn(Date) || !isBuiltIn(Date.now);
-}
-
-/** A proxy also shows native code, but no name. */
-function isBuiltIn(value: unknown): boolean {
-  if (typeof value !== "function") return false;
-  return /^function \w+\(\) \{ \[native code\]/.test(Function.prototype.toString.call(value));
 }
 
 export function resultOf(operation: string, output: Output): Result {
