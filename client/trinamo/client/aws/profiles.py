@@ -2,6 +2,7 @@
 
 import configparser
 import os
+import re
 from collections.abc import Mapping
 
 import attrs
@@ -56,6 +57,15 @@ def profile_for_settings(given: str | None = None) -> Profile:
         return selected_profile(given)
     except NoCredentials:
         return Profile("default", False, None, None)
+
+
+def dynamodb_endpoint(profile: Profile) -> str | None:
+    """Return the URL that a profile, or its `services` section, sets for DynamoDB."""
+    if services := profile.settings.get("services"):
+        section = _sections("AWS_CONFIG_FILE", "config").get(f"services {services}", {})
+        if found := re.search(r"^endpoint_url[ \t]*=[ \t]*(\S+)", section.get("dynamodb", ""), re.MULTILINE):
+            return found[1]
+    return profile.settings.get("endpoint_url") or None
 
 
 def _named_by_environment() -> str | None:
