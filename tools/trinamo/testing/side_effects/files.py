@@ -275,6 +275,7 @@ class Files:
         A temporary path is no side effect. Its deletion is still reported, because that shows that an exit handler cleans up.
         """
         if self.is_temporary(path):
+            self.scratch.on_change(path)
             return Contact("deletes its own file", Reach.TEST, releases=True) if verb == "deletes" else None
         if verb != "deletes" and len(self._written) < PATHS_MAX:
             self._written.update((path, dirname(path)))

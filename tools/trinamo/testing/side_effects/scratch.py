@@ -7,9 +7,13 @@ The functions of `os` are bound at import, because a test may mock them.
 
 A write to a scratch file is no side effect, so it does not keep a call from being repeated. `trinamo run --chaos` starts
 the test command several times, and each such *execution* is a new process.
+
+A file that only a rerun has made the project's code write is deleted at exit. Whatever else writes a file keeps it, so that
+no report of pytest or a plugin is lost.
 """
 
 import tempfile
+from collections.abc import Callable
 from contextlib import suppress
 from io import FileIO
 from os import environ, fsdecode, fsencode, getcwd, listdir, lstat, remove, sep
@@ -20,6 +24,9 @@ from trinamo.testing.callers.context import current_caller
 from trinamo.testing.side_effects.paths import basename, dirname, realpath
 
 PATHS_MAX: Final = 10_000
+
+_Version = tuple[int, int, int]
+"""The inode, the size and the time of a file."""
 
 
 class ScratchFiles:
@@ -32,11 +39,16 @@ class ScratchFiles:
         self.phase_began_ns: int | None = None
         """When the running phase of the test began, by the clock of files."""
         self.is_rerun = False
-        """Whether the running test is a rerun with faults."""
+        """Whether a phase of a rerun with faults is running."""
+        self._is_hidden_execution = bool(environ.get("TRINAMO_GUARD_EFFECTS"))
+        """Whether `trinamo run` has started this whole process as a rerun."""
+        self._is_by_project: Callable[[], bool] = lambda: True
         self._list = environ.get("TRINAMO_SCRATCH_FILES")
         """Under `trinamo run`, the path of a list that all executions of the test command share. Each adds its scratch files."""
-        self._of_reruns: set[str] = set()
-        """Without that list, the files that only reruns have created."""
+        self._of_reruns: dict[str, _Version | None] = {}
+        """Without that list, the files that only reruns have written, each as the last rerun has left it."""
+        self._of_phase: set[str] = set()
+        """Those of them that the running phase writes."""
         self._folders: dict[str, frozenset[str]] = {}
         """For each folder that can hold scratch files, the names that it had at first. Its subfolders need their own entry."""
         self._prefixes: tuple[str, ...] = ()
@@ -47,18 +59,33 @@ class ScratchFiles:
         """The older files whose content the code uses."""
         self._project = realpath(getcwd())
 
-    def allow(self) -> None:
-        """Begin to accept scratch files in the system's temporary folders, unless such a folder is the project itself."""
+    def allow(self, is_by_project: Callable[[], bool] = lambda: True) -> None:
+        """Begin to accept scratch files in the system's temporary folders, unless such a folder is the project itself.
+
+        `is_by_project` tells whether the project's code causes the present operation, rather than a plugin or a test tool.
+        """
+        self._is_by_project = is_by_project
         names = tempfile.gettempdir(), "/tmp"  # code for Lambda names /tmp, whatever the system's folder is
         self._folders = {folder: _names_in(folder) for folder in set(map(realpath, names)) - {self._project}}
         self._prefixes = (*names, *self._folders)
 
     def forbid(self) -> None:
-        """Forget all scratch files, and delete those that only reruns have created."""
+        """Forget all scratch files, and delete those that only reruns have written."""
         self._folders, self._prefixes, self._paths = {}, (), {}
         while self._of_reruns:  # the next run would treat them as the user's files
-            with suppress(OSError):
-                remove(self._of_reruns.pop())
+            path, version = self._of_reruns.popitem()
+            if (
+                _version_of(path) == version
+            ):  # else an open file, native code or another process has written it since
+                with suppress(OSError):
+                    remove(path)
+
+    def end_phase(self) -> None:
+        """Note that a phase of the test has ended. What follows is no work of a rerun."""
+        self.is_rerun = False
+        while self._of_phase:
+            path = self._of_phase.pop()
+            self._of_reruns[path] = _version_of(path)
 
     def __contains__(self, path: str) -> bool:
         return path in self._paths
@@ -71,10 +98,21 @@ class ScratchFiles:
         """Note a path that does not exist yet, and return whether it is a scratch file."""
         if dirname(path) not in self._folders:
             return False
-        if self.is_rerun and not self._list and path not in self._paths and len(self._of_reruns) < PATHS_MAX:
-            self._of_reruns.add(path)
+        is_new = path not in self._paths and len(self._of_reruns) < PATHS_MAX
+        if is_new and not self._list and self._is_by_rerun():
+            self._of_reruns[path] = None
         self._add(path)
         return True
+
+    def on_change(self, path: str) -> None:
+        """Note any change to a scratch file. It follows `on_create`, `on_replace` or `on_remove`, if one of them applies."""
+        if path not in self._of_reruns:
+            return
+        if self._is_by_rerun() and (path in self._of_phase or _version_of(path) == self._of_reruns[path]):
+            self._of_phase.add(path)
+        else:
+            self._of_phase.discard(path)
+            self._of_reruns.pop(path, None)
 
     def on_read(self, name: Any) -> None:
         """Note that the code reads a file. An older file that it has read is its input, so replacing it later is a side effect."""
@@ -108,6 +146,9 @@ class ScratchFiles:
         if dirname(path) in self._folders and not holds_project and len(self._folders) < PATHS_MAX:
             self._folders[path] = _names_in(path)
 
+    def _is_by_rerun(self) -> bool:
+        return self.is_rerun and self._is_by_project()
+
     def _is_leftover(self, path: str) -> bool:
         """Whether a file that is being replaced may count as the output of an earlier run, because the code has not read it."""
         return path not in self._read and _written_ns(path) is not None and self._may_adopt(path)
@@ -118,7 +159,7 @@ class ScratchFiles:
         The ordinary run replaces the file with or without chaos. In a repeat or a rerun, a fault can lead the code to a file that
         the test otherwise leaves alone. So these get only the files that an earlier execution has listed.
         """
-        return not (self.is_rerun or _is_repeat()) or self._is_listed(path)
+        return not (self.is_rerun or self._is_hidden_execution or _is_repeat()) or self._is_listed(path)
 
     def _is_listed(self, path: str) -> bool:
         """Whether the shared list has this path, or a folder that contains it."""
@@ -148,6 +189,14 @@ def _names_in(folder: str) -> frozenset[str]:
         return frozenset(listdir(folder))
     except OSError:  # Windows has no /tmp
         return frozenset()
+
+
+def _version_of(path: str) -> _Version | None:
+    try:
+        status = lstat(path)
+    except OSError:
+        return None
+    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _written_ns(path: str) -> int | None:
