@@ -282,7 +282,12 @@ def test_the_types_of_the_newer_console_are_suggested():
     assert item["n"] == {"S": "-1.5"}
     types = stderr.split()[-1]
     assert types == "n=N,ok=BOOL,tags=SS,sizes=NS,box=M,log=L"
-    assert imported(path, "--types", types) == ([{**EVERY_TYPE, "sku": {"S": "7"}}], "")
+    items, stderr = imported(path, "--types", types)
+    assert items == [{**EVERY_TYPE, "sku": {"S": "7"}}]
+    assert stderr.startswith(
+        "trinamo: warning: replaced 1 stored items of goods with different ones; the first"
+    )
+    assert stderr.count("\n") == 1
 
 
 @pytest.mark.slow

@@ -27,6 +27,8 @@ class ReadOptions:
     """Chooses among the tables of a file that has several."""
     table_required: bool = attrs.field(default=False, kw_only=True)
     """Whether the only table of a file must have that name too."""
+    may_have_items: bool = attrs.field(default=False, kw_only=True)
+    """Whether the table may have items, which a file that is meant for another table would replace or delete."""
     key: tuple[str, ...] = ()
     """The names of the table's key. They tell a header from a title, and an item from what surrounds it."""
     key_types: Mapping[str, str] = attrs.Factory(dict)
@@ -93,6 +95,11 @@ def listed(names: Iterable[str]) -> str:
 def choose_table(names: list[str], name: str, options: ReadOptions) -> str:
     """Return which of the tables in the file `name` is meant, and warn of the others. Raises `WrongOptions`."""
     if len(names) == 1 and (names[0] == options.table or not options.table_required):
+        if names[0] != options.table and options.may_have_items:
+            options.warn(
+                f"{name} is for the table {listed(names)}, but was applied to {options.table};"
+                f" if that is intended, name its table with {options.flag('--from')}"
+            )
         return names[0]
     if options.table is None or options.table not in names:
         raise WrongOptions(f"{name} has the tables {listed(names)}: choose one with {options.flag('--from')}")

@@ -41,6 +41,8 @@ class _Table:
     """A table in a file. Its name may come after its items."""
 
     name: str
+    is_guessed: bool = False
+    """Whether it is only the name of an array, such as `rows`."""
 
 
 _Record = tuple[_Table | None, Any, str]
@@ -65,11 +67,15 @@ def _of_one_table(walk: "_Walk", options: ReadOptions) -> Iterator[tuple[Any, st
             if table is None or table.name == options.table:
                 yield value, where
             else:
+                if isinstance(value, dict) and value.keys() & {"PutRequest", "DeleteRequest"}:
+                    table.is_guessed = False
                 pickle.dump((walk.tables[table], value, where), spool)
                 waiting += 1
         names = [table.name for table in walk.tables]
         if unnamed and (others := [each for each in names if each != options.table]):
             options.warn(f"{name}: skipped {listed(others)}")
+        if all(table.is_guessed for table in walk.tables):
+            options = attrs.evolve(options, may_have_items=False)
         chosen = (
             choose_table(list(dict.fromkeys(names)), name, options)
             if names and not unnamed
@@ -155,7 +161,7 @@ class _Walk:
                     yield from self._value(self._table(each), "")
             elif objects:
                 guessed = True
-                yield from self._value(self._table(name), "")
+                yield from self._value(self._table(name, is_guessed=True), "")
             else:
                 begin = stream.offset
                 rest[name] = stream.value(room)
@@ -189,9 +195,9 @@ class _Walk:
             else:
                 stream.value()
 
-    def _table(self, name: str) -> _Table:
+    def _table(self, name: str, *, is_guessed: bool = False) -> _Table:
         if name not in self._named:
-            self._named[name] = self._add(_Table(name))
+            self._named[name] = self._add(_Table(name, is_guessed))
         return self._named[name]
 
     def _add(self, table: _Table) -> _Table:

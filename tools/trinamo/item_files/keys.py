@@ -58,20 +58,21 @@ class Replacements:
         self._seen.execute("PRAGMA journal_mode = OFF")
         self._seen.execute("CREATE TABLE seen (key BLOB PRIMARY KEY) WITHOUT ROWID")
 
-    def add(self, change: Change, key: bytes) -> None:
-        """Note a change. Raises `FileError` if the disk is full."""
+    def add(self, change: Change, key: bytes) -> bool:
+        """Note a change, and return whether it puts a key that no earlier item has. Raises `FileError` if the disk is full."""
         try:
             if "DeleteRequest" in change.write:
                 self._seen.execute("DELETE FROM seen WHERE key = ?", (key,))
-                return
+                return False
             if self._seen.execute("INSERT OR IGNORE INTO seen VALUES (?)", (key,)).rowcount:
-                return
+                return True
         except sqlite3.Error as error:
             raise FileError(f"the temporary file of keys: {error}") from None
         self.count += 1
         if not self.first:
             item = item_in(change)
             self.first = f"{change.where}, {display_item({name: item[name] for name in self._key})[:200]}"
+        return False
 
     def close(self) -> None:
         self._seen.close()
