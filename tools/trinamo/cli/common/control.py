@@ -5,10 +5,13 @@ from collections.abc import Callable
 from typing import Any, Final
 
 import click
+from click.core import ParameterSource
 
+from trinamo.cli.common.configured import check_endpoint
 from trinamo.cli.common.target import endpoint_option
 
 SECONDS_MAX: Final = 30.0
+_CHECKED: Final = "trinamo.endpoint_checked"
 
 Command = Callable[..., Any]
 
@@ -22,6 +25,20 @@ def cluster_options(command: Command) -> Command:
         help="The cluster's control token, as set with `trinamo dev --control-token`.",
     )(command)
     return endpoint_option("url")(command)
+
+
+def check_cluster(url: str, *, writes: bool) -> None:
+    """Apply `check_endpoint` to a command with `cluster_options`, which warns only once."""
+    context = click.get_current_context(silent=True)
+    if context is None:
+        return
+    source = context.get_parameter_source("url")
+    if context.parent and context.parent.get_parameter_source("url") == ParameterSource.COMMANDLINE:
+        return  # as in `nodes --endpoint URL add`
+    is_repeated = context.meta.get(_CHECKED, False)
+    context.meta[_CHECKED] = True
+    if not is_repeated or (writes and source == ParameterSource.DEFAULT):
+        check_endpoint(url, source, None, writes=writes)
 
 
 def control_request(
@@ -43,6 +60,7 @@ def control_request(
     from trinamo.client.errors import NoCredentials
     from trinamo.client.network.transport import TimedOut
 
+    check_cluster(url, writes=method != "GET" and name != "snapshot")
     try:
         return ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
     except (ControlRefused, ConnectionError, NoCredentials) as error:

@@ -3,23 +3,34 @@
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from trinamo.cli.common.examples import examples
-from trinamo.cli.common.expressions import CONDITION, UPDATE, InvalidExpression, RequestExpressions
-from trinamo.cli.common.output import Command, is_interactive, json_option, print_item, print_items
+from trinamo.cli.common.expressions import CONDITION, FOR_HINTS, UPDATE, InvalidExpression, RequestExpressions
+from trinamo.cli.common.output import (
+    Command,
+    is_interactive,
+    json_option,
+    print_item_lines,
+    print_items,
+    tell_terminal,
+)
 from trinamo.cli.common.target import Target, complete_table, target_options
 from trinamo.cli.data.transact import transact
-from trinamo.item_files.values import TYPES, Item, read_item
+from trinamo.item_files.values import TYPES, Item, display_item, read_item
+
+if TYPE_CHECKING:
+    from trinamo.cli.common.conditions import Condition
+    from trinamo.cli.common.service import Service
 
 
 def _dynamodb_json(command: Command) -> Command:
     return click.option(
         "--dynamodb-json",
         is_flag=True,
-        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}. Required for binary values and sets.',
+        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}, also for values in expressions. Required for binary values and sets.',
     )(command)
 
 
@@ -60,10 +71,10 @@ def item() -> None:
 @target_options
 def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bool, target: Target) -> None:
     """Show the item with this key. The exit status is 1 if the item does not exist."""
-    key_item = _read(key, dynamodb_json)
+    key_item = _read(key, dynamodb_json, may_be_plain=True)
     request = {"TableName": table, "Key": key_item, "ConsistentRead": consistent}
     with _explaining_key(key_item):
-        found = target.open().call("GetItem", request).get("Item")
+        found = target.open(writes=False).call("GetItem", request).get("Item")
     if found is None:
         raise click.ClickException(f"table {table} has no item with this key")
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
@@ -83,11 +94,16 @@ def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bo
 @target_options
 def put(table: str, item: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
     """Write an item, replacing any item with the same key."""
-    expressions = RequestExpressions()
+    expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     new_item = _read(item, dynamodb_json)
-    request = {"TableName": table, "Item": new_item, **_conditions(expressions, condition)}
-    with expressions.explaining_errors(), _explaining_key(new_item):
-        target.open().call("PutItem", {**request, **expressions.members()}, repeatable=condition is None)
+    guard = _guard(expressions, condition)
+    request = {"TableName": table, "Item": new_item, **_members(expressions, guard)}
+    service = target.open()
+    with expressions.explaining_errors(), _explaining_key(new_item), _explaining_guard(guard):
+        old_item = _overwrite(service, "PutItem", request)
+    if old_item:
+        removed = ", ".join(sorted(old_item.keys() - new_item.keys())) or "none"
+        tell_terminal(f"Replaced an item of {table} {service.place(table)}. Removed attributes: {removed}.")
 
 
 @item.command(
@@ -119,29 +135,31 @@ def update(
     """
     from trinamo.cli.common.service import ServiceError
 
-    expressions = RequestExpressions()
+    expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     key_item = _read(key, dynamodb_json)
+    update_expression = parse_expression(expressions, changes, UPDATE)
+    guard = _guard(expressions, condition)
     request = {
         "TableName": table,
         "Key": key_item,
-        "UpdateExpression": parse_expression(expressions, changes, UPDATE),
-        **_conditions(expressions, condition),
-        **expressions.members(),
+        "UpdateExpression": update_expression,
+        **_members(expressions, guard),
     }
     service = target.open()
     try:
-        with expressions.explaining_errors(), _explaining_key(key_item):
-            found = service.call("UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
+        with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
+            found = _write(service, "UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
                 "Attributes"
             ]
     except ServiceError as error:
         if error.code != "ValidationException" or "forbid_rmw" not in error.message:
             raise
         # This write isolation of Alternator returns no item from a write.
-        service.call("UpdateItem", request, repeatable=False)
+        _write(service, "UpdateItem", request, repeatable=False)
         read = {"TableName": table, "Key": key_item, "ConsistentRead": True}
         found = service.call("GetItem", read).get("Item", key_item)
-    _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
+    # The result confirms a write, so scripts do not read it in order to write it back.
+    _show(found, key_item, as_json or dynamodb_json, dynamodb_json, warns=False)
 
 
 @item.command(
@@ -157,19 +175,55 @@ def update(
 @target_options
 def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
     """Delete the item with this key, if it exists."""
-    expressions = RequestExpressions()
+    expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     key_item = _read(key, dynamodb_json)
-    request = {"TableName": table, "Key": key_item, **_conditions(expressions, condition)}
-    with expressions.explaining_errors(), _explaining_key(key_item):
-        target.open().call("DeleteItem", {**request, **expressions.members()}, repeatable=condition is None)
+    guard = _guard(expressions, condition)
+    request = {"TableName": table, "Key": key_item, **_members(expressions, guard)}
+    service = target.open()
+    with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
+        old_item = _overwrite(service, "DeleteItem", request)
+    outcome = "Deleted any item" if old_item is None else "Deleted the item" if old_item else "Found no item"
+    tell_terminal(f"{outcome} {display_item(key_item)} of {table} {service.place(table)}.")
 
 
 item.add_command(transact)
 
 
-def _read(text: str, dynamodb_json: bool) -> Item:
+def _write(service: "Service", operation: str, request: dict[str, Any], *, repeatable: bool) -> Any:
+    from trinamo.cli.common.service import ServiceError
+
     try:
-        return read_item(sys.stdin.buffer.read() if text == "-" else text, dynamodb_json=dynamodb_json)
+        return service.call(operation, request, repeatable=repeatable)
+    except ServiceError as error:
+        if error.code != "AccessDeniedException" or FOR_HINTS not in request:
+            raise
+    without_hints = {name: value for name, value in request.items() if name != FOR_HINTS}
+    return service.call(operation, without_hints, repeatable=repeatable)
+
+
+def _overwrite(service: "Service", operation: str, request: dict[str, Any]) -> Item | None:
+    """Put or delete an item. For a terminal, return the old item, or {} if there was none. None means unknown."""
+    from trinamo.cli.common.service import ServiceError
+
+    if is_interactive(as_json=False):
+        try:  # a second attempt would return the result of the first
+            answer = _write(service, operation, request | {"ReturnValues": "ALL_OLD"}, repeatable=False)
+            return dict(answer.get("Attributes", {}))
+        except ServiceError as error:  # a policy or Alternator's write isolation may forbid only the old item
+            if error.code != "AccessDeniedException" and "forbid_rmw" not in error.message:
+                raise
+    _write(service, operation, request, repeatable="ConditionExpression" not in request)
+    return None
+
+
+def _read(text: str, dynamodb_json: bool, *, may_be_plain: bool = False) -> Item:
+    try:
+        given = sys.stdin.buffer.read() if text == "-" else text
+        if may_be_plain:
+            key = read_item(given, dynamodb_json=False)
+            if all(value.keys() <= {"S", "N"} for value in key.values()):
+                return key
+        return read_item(given, dynamodb_json=dynamodb_json)
     except ValueError as error:
         raise click.UsageError(f"{text[:40]!r} is not an item: {error}") from None
 
@@ -189,18 +243,48 @@ def _explaining_key(given: Item) -> Iterator[None]:
 
 def parse_expression(expressions: RequestExpressions, text: str, keywords: frozenset[str] = CONDITION) -> str:
     """Return the DynamoDB expression of a text that the user typed. Raises `click.UsageError`."""
-    try:
+    with reading_expression(text):
         return expressions.add(text, keywords)
+
+
+@contextmanager
+def reading_expression(text: str) -> Iterator[None]:
+    """Turn an `InvalidExpression` into a `click.UsageError` that quotes the text."""
+    try:
+        yield
     except InvalidExpression as error:
         raise click.UsageError(f"{text[:60]!r}: {error}") from None
 
 
-def _conditions(expressions: RequestExpressions, condition: str | None) -> dict[str, Any]:
-    return {} if condition is None else {"ConditionExpression": parse_expression(expressions, condition)}
+def _guard(expressions: RequestExpressions, condition: str | None) -> "Condition | None":
+    if condition is None:
+        return None
+    from trinamo.cli.common.conditions import read_guard
+
+    with reading_expression(condition):
+        return read_guard(expressions, condition)
 
 
-def _show(found: Item, key: Item, as_json: bool, dynamodb_json: bool) -> None:
+def _members(expressions: RequestExpressions, guard: "Condition | None") -> dict[str, Any]:
+    """Print the warnings about a write's expressions, and return its members for the condition and the placeholders."""
+    expressions.print_warnings()
+    return (guard.members() if guard else {}) | expressions.members()
+
+
+@contextmanager
+def _explaining_guard(guard: "Condition | None") -> Iterator[None]:
+    from trinamo.cli.common.service import ServiceError
+
+    try:
+        yield
+    except ServiceError as error:
+        if guard and (hint := guard.hint(error.item)):
+            raise click.ClickException(error.message + hint) from None
+        raise
+
+
+def _show(found: Item, key: Item, as_json: bool, dynamodb_json: bool, *, warns: bool = True) -> None:
     if is_interactive(as_json):
         print_items([found], list(key))
     else:
-        print_item(found, dynamodb_json=dynamodb_json)
+        print_item_lines([found], dynamodb_json=dynamodb_json, warns=warns)
