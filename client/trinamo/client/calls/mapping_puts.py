@@ -31,6 +31,8 @@ async def put_mapping(
     entries = entries_of(requests.codec, into, mapping, is_old=returning == "old", may_be_read=may_be_read)
     others = {name: value for name, value in mapping.items() if name not in entries.formatted}
     item = requests.item(others) | entries.formatted
+    if returning != "old":  # otherwise the class describes the replaced item
+        requests.report_unreadable(into, item)
     required = {steps: part for steps in entries.unconverted if (part := part_at({"M": item}, steps))}
     for steps, part in required.items():
         is_unchanged = Attr(Path(steps)) == Stored(part)

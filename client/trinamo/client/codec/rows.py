@@ -43,6 +43,10 @@ class Row(Shape):
             return None
         return self._class._make(self._tuple.load(stored))
 
+    def check(self, stored: Mapping[str, Any]) -> None:
+        if "NULL" not in stored:
+            self._tuple.check(stored)
+
     def parts(self) -> Iterable[Shape]:
         return [self._tuple]
 

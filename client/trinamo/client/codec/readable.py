@@ -1,0 +1,105 @@
+"""Predicts whether a class can read the item after one change of an update. Pure.
+
+Each function returns an error only if the read is certain to fail. Where the class's own code may repair a value, it passes.
+"""
+
+from collections.abc import Callable
+from typing import Any
+
+from trinamo.client.codec.containers import SetOf
+from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.places import Steps
+from trinamo.client.codec.plain import LISTS, AttributeValue
+from trinamo.client.codec.rules import collecting_unchecked
+from trinamo.client.codec.scalars import Choice, Member, Scalar, Unresolved
+from trinamo.client.codec.serializing import read
+from trinamo.client.codec.shape import Shape
+from trinamo.client.codec.targets import Target
+from trinamo.client.codec.unions import members_of
+
+
+def value_error(root: Shape, target: Target, stored: AttributeValue, *, runs_code: bool) -> CannotLoad | None:
+    """Return the error for a new value. With `runs_code`, the constructors of its nested objects see it too."""
+
+    def test(shape: Shape) -> None:
+        if runs_code and not shape.has_converter and not _is_unresolved(shape):
+            shape.load(stored)
+        else:
+            _check(shape, stored)
+
+    return _error_at(root, target.steps, test)
+
+
+def amount_error(root: Shape, target: Target, amount: AttributeValue) -> CannotLoad | None:
+    """Return the error for a number or a set that is added to a value. Only its type counts, because it is not the result."""
+    if target.shape.has_converter or any(
+        isinstance(each, Choice | Member) for each in members_of(target.shape)
+    ):
+        return None
+    if (error := _error_at(root, target.steps, lambda shape: shape.check(amount))) is not None:
+        return error
+    rules = target.rules
+    if rules is None or not rules.checks_type or rules.is_prepared or target.trusts_serializer:
+        return None
+    error = _error_at(target.shape, (), lambda shape: shape.check(amount))
+    if error is None:
+        return None
+    with collecting_unchecked():
+        _, objections = read(target, rules, amount)
+    has_wrong_type = any(each == "int_from_float" or each.endswith("_type") for each in objections)
+    return error if has_wrong_type else None
+
+
+def removal_error(root: Shape, target: Target) -> CannotLoad | None:
+    """Return the error for an attribute that is removed."""
+
+    def test(owner: Shape) -> None:
+        if all(member.requires(target.steps[-1]) for member in members_of(owner)):
+            raise CannotLoad("it has no default, so it cannot be removed")
+
+    return _error_at(root, target.steps[:-1], test)
+
+
+def as_set(target: Target, value: Any) -> Any:
+    """Return a list for a set field as a set, because `Add` and `Delete` fail on a stored list. Other values stay."""
+    if not isinstance(value, LISTS) or not all(isinstance(each, SetOf) for each in members_of(target.shape)):
+        return value
+    if not value and target.omits(set()):  # the attribute is removed, which must be read as an empty set
+        read_as = target.field.absent or target.field.default
+        if read_as is None or read_as() != set():
+            return value
+    try:
+        return set(value)
+    except TypeError:
+        return value
+
+
+def _error_at(shape: Shape, steps: Steps, test: Callable[[Shape], None]) -> CannotLoad | None:
+    """Return the error of a test, if it fails at a path in each member of each union on the way."""
+    if not steps:
+        try:
+            test(shape)
+        except CannotLoad as error:
+            return error
+        return None
+    found = None
+    for member in [shape] if shape.is_class else members_of(shape):
+        child = member.child(steps[0])
+        if child is None or not member.reads_by_annotation(steps[0]):
+            return None
+        if (found := _error_at(child, steps[1:], test)) is None:
+            return None
+    return found
+
+
+def _check(shape: Shape, stored: AttributeValue) -> None:
+    try:
+        shape.check(stored)
+    except CannotLoad:
+        raise
+    except Exception as error:  # an enum's `_missing_` may raise anything
+        raise CannotLoad(f"reading it raises {type(error).__name__}") from error
+
+
+def _is_unresolved(shape: Shape) -> bool:
+    return not isinstance(shape, Scalar) and any(isinstance(each, Unresolved) for each in shape.descendants())

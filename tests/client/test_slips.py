@@ -1,0 +1,358 @@
+"""A slip in a call is rejected before anything is written, or is logged with its line if a correct program can make it."""
+
+import contextlib
+import enum
+import traceback
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from decimal import Decimal
+from typing import Any
+
+import attrs
+import pydantic
+import pytest
+
+import trinamo.testing
+from trinamo.client import (
+    Add,
+    Attr,
+    CannotLoad,
+    Delete,
+    Index,
+    Key,
+    NotAnAttribute,
+    Raw,
+    Remove,
+    Set,
+    ValidationError,
+    connect,
+)
+from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.client.codec import losses
+from trinamo.client.codec.codec import codec_for
+
+KEY = {"id": "fern"}
+ITEM = {**KEY, "pots": 4, "bed": "north", "stage": "seed", "waterings": [1], "labels": {"shade"}}
+
+
+class Stage(enum.Enum):
+    SEED = "seed"
+    SOLD = "sold"
+
+
+@dataclass
+class Soil:
+    ph: int
+
+
+@dataclass
+class Plant:
+    id: str
+    pots: int
+    bed: str = "north"
+    stage: Stage = Stage.SEED
+    waterings: list[int] = field(default_factory=list)
+    labels: set[str] = field(default_factory=set)
+    notes: dict[str, Any] = field(default_factory=dict)
+    soil: Soil | None = None
+    price: Decimal = Decimal(0)
+    version: int = 0
+
+
+class PlantModel(pydantic.BaseModel):
+    id: str
+    pots: pydantic.PositiveInt
+    bed: str = "north"
+    labels: set[str] = set()
+    notes: dict[str, Any] = {}
+
+
+@attrs.frozen
+class Converting:
+    id: str
+    bed: str = attrs.field(converter=str)
+
+
+def request(*changes, of=Plant, returning="new", **parts):
+    return ItemRequests("plants").make(key=KEY, changes=changes, of=of, returning=returning, **parts)
+
+
+@pytest.fixture
+def log(caplog):
+    """Return a function that takes the client's new warnings. Each must name a line of this file."""
+    losses.report.cache_clear()
+
+    def take():
+        messages = [each.message for each in caplog.records if each.name == "trinamo.client"]
+        caplog.clear()
+        assert all(message.startswith(f"{__file__}:") for message in messages), messages
+        return messages
+
+    return take
+
+
+@pytest.fixture
+async def db(autojump_clock):
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as client:
+        indexes = [Index("beds", {"bed": "S", "pots": "N"}, "keys"), Index("whole", {"bed": "S"})]
+        await client.table("plants").create({"id": "S"}, indexes=indexes)
+        await client.table("plants").put(ITEM)
+        yield client
+
+
+@pytest.fixture
+def table(db):
+    return db.table("plants")
+
+
+@pytest.mark.parametrize(
+    "expression", [Attr("a"), Attr("a") - 1, Attr("a") < 1, Attr("a").size(), Add("a", 1), Raw("a"), Key("a")]
+)
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda it: request(Set("notes", {"k": [it]}), of=None),
+        lambda it: request(Set("notes", {"k": it})),
+        lambda it: request(Set("notes", {"k": it}), of=PlantModel),
+        lambda it: request(Set("waterings", Attr("waterings").prepend([it]))),
+        lambda it: request(Add("pots", it), of=None),
+        lambda it: request(Raw("SET a = :a", values={":a": it})),
+        lambda it: request(condition=Attr("notes") != [it]),
+        lambda it: ItemRequests("plants").key({"id": it}),
+        lambda it: ItemRequests("plants").item(it),
+        lambda it: ItemRequests("plants").item(Plant("fern", it)),
+        lambda it: ItemRequests("plants").item(PlantModel(id="fern", pots=1, notes={"k": it})),
+    ],
+)
+def test_an_expression_is_no_value(call, expression):
+    with pytest.raises(NotAnAttribute):
+        call(expression)
+
+
+def test_a_converter_of_the_class_does_not_turn_an_expression_into_text():
+    with pytest.raises(NotAnAttribute, match=r"^bed: .*not an expression"):
+        request(Set("bed", Attr("pots") > 1), of=Converting)
+    with pytest.raises(NotAnAttribute, match="not an expression"):
+        request(condition=Attr("bed") != Attr("pots") + 1, of=Converting)
+
+
+def test_a_field_that_is_declared_as_an_attr_still_stores_it():
+    @dataclass
+    class Column:
+        source: Attr
+
+    item = codec_for().item(Column(Attr("soil.ph")))
+    assert codec_for().loader(Column)(item).source.path.text() == "soil.ph"
+
+
+@pytest.mark.parametrize("operand", [Attr("a"), Key("a"), Attr("a") + 1, Attr("a").size()])
+def test_a_truth_test_is_logged_once_for_each_line(log, operand):
+    assert [bool(operand) for _ in range(3)] == [True] * 3
+    assert (not operand) is False
+    assert len(set(messages := log())) == len(messages) == 2
+
+
+def test_python_does_not_compute_with_an_attr_in_silence(log):
+    assert Attr("pots") + 1 != 5
+    assert "never equals" in log()[0]
+    request(Set("bed", f"row {Attr('pots')}"))
+    assert "text of an Attr" in log()[0]
+
+
+def test_is_in_takes_no_lone_string():
+    for text in "sold", b"s", "":
+        with pytest.raises(TypeError, match="takes a list"):
+            Attr("stage").is_in(text)
+    assert request(condition=Attr("bed").is_in("n")) == request(condition=Attr("bed").is_in(["n"]))
+
+
+@pytest.mark.parametrize(
+    ("change", "cls"),
+    [
+        (Set("pots", "2"), Plant),
+        (Set("bed", None), Plant),
+        (Set("stage", "gone"), Plant),
+        (Set("waterings", [1, "2"]), Plant),
+        (Set("waterings", Attr("waterings").if_missing([]).append(["2"])), Plant),
+        (Set("pots", Attr("pots").if_missing("2")), Plant),
+        (Set("soil", Soil("7")), Plant),
+        (Set("soil", {}), Plant),
+        (Set("soil.ph", Decimal("6.5")), Plant),
+        (Set("pots", Attr("pots") - Decimal("0.5")), Plant),
+        (Set("bed", Attr("pots") + 1), Plant),
+        (Add("pots", Decimal("0.5")), Plant),
+        (Add("pots", Decimal("0.5")), PlantModel),
+        (Add("bed", 1), Plant),
+        (Add("bed", 1), PlantModel),
+        (Add("labels", {1}), Plant),
+        (Add("waterings", {1}), Plant),
+        (Remove("pots"), Plant),
+        (Remove("pots"), PlantModel),
+    ],
+)
+def test_an_unreadable_update_is_rejected_if_it_is_read_back_and_otherwise_logged(log, change, cls):
+    with pytest.raises(CannotLoad, match=rf"^{cls.__name__}\."):
+        request(change, of=cls)
+    request(change, of=cls, returning="old")
+    assert log() == []
+    request(change, of=cls, returning=None)
+    assert "cannot read the item" in log()[0]
+
+
+def test_updates_that_the_class_can_read_are_silent(log):
+    @dataclass
+    class Parsing:
+        sown: datetime
+
+        def __post_init__(self):
+            if isinstance(self.sown, int):
+                self.sown = datetime.fromtimestamp(self.sown)
+
+    class Rounding(pydantic.BaseModel):
+        pots: int
+
+        @pydantic.field_validator("pots", mode="before")
+        @classmethod
+        def rounded(cls, value):
+            return round(value)
+
+    for returning in "new", None:
+        request(Set("pots", "2"), of=Plant | Soil, returning=returning)
+        request(Set("sown", 86_400), of=Parsing, returning=returning)
+        request(Add("pots", Decimal("0.5")), of=Rounding, returning=returning)
+        request(Add("pots", -1), Remove("bed"), of=PlantModel, returning=returning)
+        request(Set("pots", Attr("price") + Decimal("0.5")), Remove("soil", "other"), returning=returning)
+    ItemRequests("plants").item(Plant("fern", 1, soil=Soil(7), labels={"a"}))
+    assert log() == []
+
+
+async def test_an_entity_adds_no_fraction_to_a_whole_number(autojump_clock, db, table):
+    plants = table.entity(Plant, key={"id": "{id}"}, version="version")
+    plant = await plants.get(KEY)
+    with pytest.raises(CannotLoad):
+        await plants.update(plant, Add("pots", Decimal("1.5")))
+    with pytest.raises(CannotLoad):
+        async with db.transaction() as t:
+            t.update(plants, plant, Set("pots", Attr("pots") + Decimal("1.5")))
+    assert await table.get(KEY, consistent=True) == ITEM
+
+
+async def test_a_put_that_its_class_cannot_read_is_logged_without_the_value(autojump_clock, db, table, log):
+    bad = Plant("moss", 1, stage="secret")
+    await table.put(bad)
+    await table.batch_put([bad])
+    await table.put({"id": "moss", "pots": 1, "stage": "secret"}, into=Plant)
+    await table.entity(Plant, key={"id": "{id}"}).batch_put([bad])
+    async with db.transaction() as t:
+        t.put(table, bad)
+    assert ["Plant.stage" in each and "secret" not in each for each in log()] == [True] * 5
+
+
+async def test_an_error_after_a_successful_write_says_so(autojump_clock, table, log):
+    plants = table.entity(Plant, key={"id": "{id}"})
+    await table.put({**ITEM, "stage": "unknown"})
+    for call in (
+        lambda: table.update(KEY, Add("pots", 1), into=Plant),
+        lambda: plants.update(KEY, Add("pots", 1)),
+        lambda: table.delete(KEY, returning="old", into=Plant),
+    ):
+        with pytest.raises(CannotLoad) as caught:
+            await call()
+        assert "the write succeeded" in "".join(traceback.format_exception(caught.value))
+    assert "succeeded" in log()[0]
+    with pytest.raises(ValidationError) as caught:
+        await table.batch_put([*({"id": str(number)} for number in range(25)), {"name": "no key"}])
+    assert "25 of the batch's 26 writes succeeded" in "".join(traceback.format_exception(caught.value))
+
+
+async def test_a_put_of_an_object_from_a_projection_is_logged(autojump_clock, db, table, log):
+    [part] = await table.query(Key("bed") == "north", index="beds", into=Plant).all()
+    [whole] = await table.scan(index="whole", into=Plant).all()
+    named = await table.get(KEY, attributes=["id", "pots"], into=Plant, consistent=True)
+    await table.put(whole)
+    await table.put(Plant("moss", 1))
+    assert log() == []
+    await table.put(replace(part, bed="south"))
+    await table.batch_put([named])
+    async with db.transaction() as t:
+        t.put("plants", part)
+    assert ["did not return" in each and "waterings" in each for each in log()] == [True] * 3
+
+
+async def test_a_copy_that_changes_a_field_outside_the_index_is_logged(autojump_clock, table, log):
+    @dataclass
+    class Watered:
+        id: str
+        bed: str
+        pots: int
+        waterings: list[int] = field(default_factory=list)
+
+    indexes = {"beds": {"bed": "{bed}", "pots": "{pots}"}}
+    plants = table.entity(Watered, key={"id": "{id}"}, indexes=indexes)
+    [part] = await plants.index("beds", partial=True).query(bed="north").all()
+    await plants.put(replace(part, waterings=[*part.waterings, 2]))
+    assert "replaces Watered.waterings" in log()[0]
+
+
+@pytest.mark.parametrize(
+    ("condition", "expected"),
+    [
+        (Attr("bed") != "north", "excludes the default of Plant.bed"),
+        (~Attr("stage").is_in([Stage.SEED]), "excludes the default of Plant.stage"),
+        (~(Attr("price") < 5), "excludes the default of Plant.price"),
+        (Attr("bde") != "south", "'bde', which is not a field of Plant"),
+        (Attr("soil.hp").missing(), "'hp', which is not a field of Soil"),
+        (Attr("pots") != Attr("post"), "'post'"),
+        ((Attr("bed") != "north") & Attr("bed").exists(), None),
+        ((Attr("bed") != "south") & (Attr("stage") == Stage.SEED), None),
+        (Attr("notes.any").missing() & Attr("pk").exists() & (Attr("labels").size() > 0), None),
+    ],
+)
+async def test_a_condition_that_a_missing_attribute_passes_is_logged(
+    autojump_clock, db, table, log, condition, expected
+):
+    plants = table.entity(Plant, key={"pk": "P#{id}"})
+    plants.scan(filter=condition)
+    with contextlib.suppress(ZeroDivisionError):
+        async with db.transaction() as t:
+            t.delete(plants, KEY, condition=condition)
+            raise ZeroDivisionError
+    assert [expected in each for each in log()] == ([True, True] if expected else [])
+
+
+async def test_a_batch_that_may_reuse_a_version_is_logged(autojump_clock, table, log):
+    plants = table.entity(Plant, key={"id": "{id}"}, version="version")
+    await plants.batch_put([Plant("moss", 1)], unchecked=True)
+    assert log() == []
+    await plants.batch_put([Plant("moss", 2, version=1)], unchecked=True)
+    assert "version that was used before" in log()[0]
+
+
+async def test_an_update_without_changes_is_logged(autojump_clock, table, log):
+    await table.update(KEY, condition=Attr("id").exists())
+    assert log() == []
+    assert await table.update({"id": "moss"}) == {"id": "moss"}
+    assert "only its key" in log()[0]
+
+
+@pytest.mark.parametrize("cls", [Plant, PlantModel])
+async def test_a_list_for_a_set_field_is_stored_as_a_set(autojump_clock, table, cls):
+    plants = table.entity(cls, key={"id": "{id}"})
+    await plants.update(KEY, Set("labels", ["sun"]))
+    await plants.update(KEY, Add("labels", {"dry"}), condition=Attr("labels") == ["sun"])
+    await table.update(KEY, Set("labels", ("wet", "tall")), into=cls)
+    assert (await table.update(KEY, Delete("labels", {"wet"})))["labels"] == {"tall"}
+    await plants.update(KEY, Set("labels", []))
+    assert (await plants.update(KEY, Add("labels", {"new"}))).labels == {"new"}
+
+
+async def test_a_put_of_a_list_in_a_set_field_is_logged_and_still_matches(autojump_clock, table, log):
+    await table.put(Plant("fern", 1, labels=["sun"]))
+    assert "Pass a set" in log()[0]
+    await table.delete(KEY, condition=Attr("labels") == ["sun"], into=Plant)
+
+
+async def test_keys_collide_in_any_order(autojump_clock, table):
+    table.entity(Plant, key={"pk": "P#{id}", "sk": "MAIN"})
+    with pytest.raises(ValueError, match="can have the same key"):
+        table.entity(PlantModel, key={"sk": "MAIN", "pk": "P#{id}"})
