@@ -21,6 +21,7 @@ has the same methods, and sends them over HTTP. `SandboxedCluster` does so withi
 with its own keys and its own copy of the initial tables.
 
     running, sandboxed              a server that is running already, and one of its sandboxes
+    run_hold                        lets that server restore the tables if pytest is killed
     loading, permissions, used      what `load`, `acting_as` and `usage` of a cluster do
     seed_notes                      where notes about seeds appear
     exchange, memory_connections    requests from another thread, without a socket

@@ -40,6 +40,7 @@ cluster is: in a thread of this process, or at a running server. docs/design/tes
     node_changes      undoes a test's `add_node` and `remove_node`
     options           what a test asks of the cluster
     server_copy       the initial tables of a running server, for chaos
+    server_run        how a run at a running server ends, and what it can promise
     spare_account     an empty account for subprocesses, if the server rejects the run
     subprocesses      keeps subprocesses in the tests' account at a running server
 
