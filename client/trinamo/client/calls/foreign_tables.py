@@ -4,35 +4,20 @@ Equal addresses need no request. Different ones may still lead to one database, 
 HTTP and TCP ports. So both clients describe the table, once.
 """
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import attrs
 
+from trinamo.client.calls.caller import Caller
 from trinamo.client.codec import losses
 from trinamo.client.errors import ClientError, ResourceNotFound
+from trinamo.client.network.address import IN_PROCESS
 
-if TYPE_CHECKING:
-    from trinamo.client.calls.caller import Caller
-
-IN_PROCESS: Final = "an in-process cluster"
 _IDENTIFYING: Final = ("TableArn", "TableId", "CreationDateTime")
 _CONFIRMED_MAX: Final = 1_024
 
 
-@attrs.frozen
-class Address:
-    """Where a client's requests go. `cluster` is the ID of an in-process cluster. The `caller` may select an account."""
-
-    endpoint: str
-    region: str | None
-    cluster: int | None = None
-    caller: object = attrs.field(default=None, repr=False)
-
-    def __str__(self) -> str:
-        return f"{self.endpoint} ({self.region})" if self.region else self.endpoint
-
-
-async def check_same_table(client: "Caller", owner: "Caller", table: str) -> None:
+async def check_same_table(client: Caller, owner: Caller, table: str) -> None:
     """Raise `ValueError` if `client` would reach another table by this name than its `owner` does."""
     ours, theirs = getattr(client, "_address", None), getattr(owner, "_address", None)
     if ours is None or theirs is None or ours == theirs or (theirs, table) in client._confirmed_tables:
@@ -64,7 +49,7 @@ async def check_same_table(client: "Caller", owner: "Caller", table: str) -> Non
     client._confirmed_tables = (known if len(known) < _CONFIRMED_MAX else frozenset()) | {(theirs, table)}
 
 
-async def _identity(client: "Caller", table: str) -> list[Any] | None:
+async def _identity(client: Caller, table: str) -> list[Any] | None:
     try:
         description = (await client.call("DescribeTable", {"TableName": table}))["Table"]
     except ResourceNotFound:
