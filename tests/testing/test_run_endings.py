@@ -1,16 +1,18 @@
 """However a run at a running server ends, the developer's tables are restored, or the user was told that they would not be."""
 
 import re
+import select
 import socket
 import sys
 import threading
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from socketserver import BaseRequestHandler, ThreadingTCPServer
 
 import pytest
 
-from dynamodb.support.server import serving, wait_until
+from dynamodb.support.server import command, serving, wait_until
 from testing.fresh_project import pytest_run, write
 from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
 from trinamo.testing import cluster_in_thread
@@ -109,11 +111,11 @@ def application(developer):
 
 
 @contextmanager
-def listening(handler):
-    with HTTPServer(("127.0.0.1", 0), handler) as server:
+def listening(handler, server_class=HTTPServer):
+    with server_class(("127.0.0.1", 0), handler) as server:
         (thread := threading.Thread(target=server.serve_forever, args=[0.01])).start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}"
+            yield f"http://127.0.0.1:{server.server_address[1]}"
         finally:
             server.shutdown()
             thread.join()
@@ -302,3 +304,92 @@ def test_a_run_behind_an_http_proxy_has_no_hold_and_says_so():
             assert proxied.changes() == (["notes"], [])
             proxied.end()
         assert server.describe()["tables"] == []
+
+
+def test_a_tcp_proxy_that_closes_its_connections_undoes_nothing_during_the_run(tmp_path):
+    forwarded = []
+    with serving("--nodes", "1", "--data", str(tmp_path)) as server:
+        address = "127.0.0.1", int(server.url.rpartition(":")[2])
+
+        class Tunnel(BaseRequestHandler):
+            def handle(self):
+                with socket.create_connection(address) as upstream, suppress(OSError):
+                    forwarded.append(upstream)
+                    other = {upstream: self.request, self.request: upstream}
+                    while data := (ready := select.select(other, [], [])[0][0]).recv(65_536):
+                        other[ready].sendall(data)
+
+        with listening(Tunnel, ThreadingTCPServer) as url:
+            tunneled = ServerRun(RunningCluster(url, None, "us-east-1"))
+            developer_at(server.url)
+            for each in forwarded:  # as at an idle timeout
+                with suppress(OSError):
+                    each.shutdown(socket.SHUT_RDWR)
+            tunneled.end(restores=False)
+    with cluster_in_thread(nodes=1, data=tmp_path) as server:
+        assert notes_at(server.url) == [WORK]
+    assert tunneled.exception == "pytest is killed or the server stops"
+
+
+def test_a_run_that_begins_while_a_killed_run_is_restored_keeps_the_restored_tables():
+    with cluster_in_thread(nodes=1) as server:
+        developer = developer_at(server.url)
+        killed = ServerRun(RunningCluster(server.url, None, "us-east-1"))
+        developer.request("DeleteTable", {"TableName": "notes"})
+        killed._hold.close()
+        ServerRun(RunningCluster(server.url, None, "us-east-1")).end()
+        assert notes_at(server.url) == [WORK]
+
+
+OWN_SERVER = """
+import subprocess, sys
+import pytest
+from trinamo.testing.clusters.running import RunningCluster
+
+class Server:
+    def start(self):
+        self.process = subprocess.Popen(COMMAND, stdout=subprocess.PIPE)
+        self.process.stdout.readline()
+
+    def stop(self):
+        self.process.terminate()
+        self.process.communicate()
+
+@pytest.fixture(scope="session")
+def server():
+    (server := Server()).start()
+    yield server
+    server.stop()
+
+def delete():
+    subprocess.run([sys.executable, "-S", "script.py"], check=True)
+"""
+RESTARTS = """
+def test_a(server):
+    delete()
+    server.stop(), server.start()
+    assert RunningCluster("URL", None, "us-east-1").request("Scan", {"TableName": "notes"})["Items"] == []
+"""
+
+
+@with_signals
+@pytest.mark.parametrize(
+    ("tests", "left"),
+    [
+        ("def test_a(server): delete()", [WORK]),
+        ("def test_a(server, dynamodb_url): delete()", [WORK]),
+        (RESTARTS, []),
+    ],
+    ids=["subprocess", "fixture", "restart"],
+)
+def test_a_server_of_the_tests_restores_at_its_teardown_but_not_at_a_restart(tmp_path, tests, left):
+    with cluster_in_thread(nodes=1, data=tmp_path / "data") as server:
+        developer_at(url := server.url)
+    start = command("dev", "--nodes=1", "--data=data", "--port", url.rpartition(":")[2])
+    tests = (OWN_SERVER + tests).replace("URL", url).replace("COMMAND", repr(start))
+    write(tmp_path, {"script.py": SCRIPT.replace("URL", url), "test_a.py": tests})
+    printed = pytest_run(tmp_path, f"-odynamodb_endpoint={url}", **SHELL)
+    assert re.search(r"1 passed in [\d.]+s$", printed), printed
+    assert (NOT_UNDONE in printed) == (left == []), printed
+    with cluster_in_thread(nodes=1, data=tmp_path / "data") as server:
+        assert notes_at(server.url) == left

@@ -4,3 +4,4 @@ from typing import Final
 
 HOLD: Final = b"\x01"  # no HTTP message begins with it
 RESTORED: Final = b"\x02"
+MAY_RESTART: Final = b"\x03"  # until the next `HOLD`

@@ -7,6 +7,7 @@ pytest keeps one connection open for its run: the *hold*. The operating system c
                             <-      200, and the connection leaves HTTP
     HOLD                    ->
                             <-      HOLD
+    MAY_RESTART or HOLD     ->      at any time: whether a stop leaves the writes, as tests expect that restart their own server
                             <-      RESTORED and the changes as JSON, if the server has restored the tables before it stops
 
 1. The exchange of `HOLD` shows that no HTTP proxy is in between. Such a proxy closes connections while pytest still runs.
@@ -24,7 +25,7 @@ import trio
 from trinamo.base.log import Logger
 from trinamo.gateway.connections import ByteStream
 from trinamo.gateway.control_routes import BadControlRequest, Tree
-from trinamo.server.hold_messages import HOLD, RESTORED
+from trinamo.server.hold_messages import HOLD, MAY_RESTART, RESTORED
 from trinamo.world import Clock
 
 HOLDS_MAX: Final = 256  # each has a file descriptor
@@ -47,6 +48,7 @@ class RunHolds:
         self.restores_at_stop = restores_at_stop
         self._clock = clock
         self._held: dict[ByteStream, Restore] = {}  # the newest comes last
+        self._may_restart: set[ByteStream] = set()
         self._restoring = trio.Lock()
         self._connections = 0
         self.nursery: trio.Nursery | None = None
@@ -63,6 +65,12 @@ class RunHolds:
     def is_restoring(self) -> bool:
         return self._restoring.locked()
 
+    async def wait_restored(self) -> None:
+        """Wait for the restores in progress. A new run would otherwise save half-restored tables, and return to them."""
+        if self.is_restoring:
+            async with self._restoring:
+                pass
+
     def add(self, restore: Restore, stream: ByteStream) -> None:
         """Take a connection over from the HTTP server."""
         assert self.nursery is not None
@@ -74,7 +82,9 @@ class RunHolds:
         if not self._connections:
             return
         for stream in reversed([*self._held]) if self.restores_at_stop else ():
-            if (changes := await self._restore(stream, "the server stops")) is not None:
+            if stream in self._may_restart:
+                _log.warning("the writes of a test run stay, since its tests may restart this server")
+            elif (changes := await self._restore(stream, "the server stops")) is not None:
                 with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
                     await stream.send_all(RESTORED + orjson.dumps(changes))
         async with self._restoring:  # a killed run may be half restored
@@ -86,11 +96,14 @@ class RunHolds:
                 if await self._is_direct(stream):
                     self._held[stream] = restore
                     await stream.send_all(HOLD)
-                    while await stream.receive_some(RECEIVE_SIZE):
-                        pass
+                    while received := await stream.receive_some(RECEIVE_SIZE):
+                        self._may_restart.discard(stream)
+                        if received.endswith(MAY_RESTART):
+                            self._may_restart.add(stream)
             await self._restore(stream, "its process has ended")
         finally:
             self._connections -= 1
+            self._may_restart.discard(stream)
             await stream.aclose()
 
     async def _is_direct(self, stream: ByteStream) -> bool:

@@ -1,7 +1,7 @@
 """pytest's end of a *hold*: the connection whose end makes a running server restore the run's tables.
 
-`trinamo.server.service.run_holds` has the protocol. Only a server on this machine gets a hold. The network to another
-machine may end an idle connection too early, or report its end days later.
+`trinamo.server.service.run_holds` has the protocol. Only a server whose own process listens at the URL's port on this machine
+gets a hold. A tunnel, a container's port or a network may end the connection during a test, or report its end days later.
 """
 
 import json
@@ -11,29 +11,41 @@ from contextlib import ExitStack, suppress
 from typing import Any, Final, Self
 from weakref import WeakSet
 
-from trinamo.server.hold_messages import HOLD, RESTORED
+from trinamo.server.hold_messages import HOLD, MAY_RESTART, RESTORED
+from trinamo.testing.routing.process_table import process_table
 
 HANDSHAKE_MAX_S: Final = 10.0
 RESTORE_MAX_S: Final = 60.0
 
 
 class RunHold:
-    def __init__(self, connection: socket.socket, *, restores_at_stop: bool) -> None:
+    def __init__(self, connection: socket.socket, *, pid: int, restores_at_stop: bool) -> None:
         self._connection = connection
+        self.is_own_server = restores_at_stop and pid in process_table().with_descendants({os.getpid()})
+        self._may_restart = False
         self.restores_at_stop = restores_at_stop
         _open.add(self)
 
     @classmethod
-    def of(cls, connection: socket.socket, *, restores_at_stop: bool) -> Self | None:
+    def of(cls, connection: socket.socket, *, pid: int, restores_at_stop: bool) -> Self | None:
         """Return the hold on a connection whose `hold` request has succeeded, or None if a proxy is in between."""
         with ExitStack() as on_failure, suppress(OSError):
             on_failure.callback(connection.close)
+            if process_table().listener_among({pid}, connection.getpeername()[1]) is None:
+                return None
             connection.settimeout(HANDSHAKE_MAX_S)
             connection.sendall(HOLD + b"\r\n\r\n")  # the empty line makes a proxy reject it at once
             if connection.recv(len(HOLD)) == HOLD:
                 on_failure.pop_all()
-                return cls(connection, restores_at_stop=restores_at_stop)
+                return cls(connection, pid=pid, restores_at_stop=restores_at_stop)
         return None
+
+    def allow_restart(self, is_allowed: bool) -> None:
+        """Say whether a server that this process has started keeps the run's writes if it stops now."""
+        if self.is_own_server and is_allowed != self._may_restart:
+            self._may_restart = is_allowed
+            with suppress(OSError):  # the server has stopped
+                self._connection.sendall(MAY_RESTART if is_allowed else HOLD)
 
     def wait_restored(self) -> dict[str, Any] | None:
         """After the server's port has closed, return the changes that it has undone. Return None if it has not."""

@@ -53,11 +53,21 @@ class UndoneWrites:
                 " This run then undoes the later writes to its account, also those of other clients."
                 f" They may stay if pytest or the server ends early. {_OWN_ACCOUNT}"
             )
-        exception = f" They stay if {server.run.exception}." if server.run.exception else ""
         return (
             f"trinamo: this run undoes all writes to its account at {server.url} during its tests,"
-            f" also those of other clients.{exception} {_OWN_ACCOUNT}"
+            f" also those of other clients. They stay if {server.run.exception}. {_OWN_ACCOUNT}"
         )
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self) -> None:
+        self._server.note_phase(is_in_test=True)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_teardown(self) -> None:
+        self._server.note_phase(is_in_test=False)
+
+    def pytest_keyboard_interrupt(self) -> None:
+        self._server.note_phase(is_in_test=False)  # the fixtures are then torn down without the hook above
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Add the notices now. The restore follows the summary, because later hooks may still use the tables."""
