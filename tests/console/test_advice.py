@@ -17,13 +17,13 @@ def test_the_page_starts_the_adviser_and_shows_keys_as_text(browser, server):
     make_table(browser, "counters")
     add = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
     update = {"TableName": "counters", "Key": {"id": {"S": MARKUP}}, **add}
-    browser.script('return (await import("/console/api.js")).call("UpdateItem", arguments[0])', update)
+    call(browser, "UpdateItem", **update)
     browser.wait_for("A retry would apply this update twice")
     browser.wait_for(MARKUP)
     assert browser.script("return document.images.length") == 1  # the logo
     assert "skipped" not in browser.script("return document.body.innerText")
     large = {"TableName": "counters", "Item": {"id": {"S": "a"}, "log": {"S": "x" * 140_000}}}
-    browser.script('return (await import("/console/api.js")).call("PutItem", arguments[0])', large)
+    call(browser, "PutItem", **large)
     browser.wait_for("; skipped 1 request larger than 128 KB")
     browser.click("Stop watching")
     browser.wait_for("Start watching")

@@ -36,7 +36,7 @@ def test_an_item_and_a_table_are_restored_from_the_slider(browser, server):
     browser.click("Before the previous change")
     browser.wait_for("first")
     browser.click("Restore")
-    browser.wait_for("Item restored.")
+    browser.wait_for('Item restored: id "it\'s (1)"')
     assert note(browser, "notes", "it's (1)") == "first"
 
     browser.click("All items")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from console.browser import Browser
-from console.calls import make_table
+from console.calls import PROGRAM, call, make_table
 from console.javascript import run_javascript
 from dynamodb.support.server import Server, serving
 
@@ -68,15 +68,17 @@ def test_a_table_with_an_index_is_made_searched_and_throttled_by_clicks(
 def test_a_table_that_was_deleted_and_made_again_is_shown(browser: Browser, server: Server) -> None:
     browser.open(f"{server.url}/#/tables/renewed/items")
     browser.wait_for("There is no table renewed")
-    create = """
-        const { call } = await import("/console/api.js");
+    create = (
+        PROGRAM
+        + """
         const key = { KeySchema: [{ AttributeName: "id", KeyType: "HASH" }] };
         const types = [{ AttributeName: "id", AttributeType: "S" }];
         await call("CreateTable", { TableName: "renewed", ...key, AttributeDefinitions: types, BillingMode: "PAY_PER_REQUEST" });
         """
+    )
     browser.script(create)
     browser.wait_for("No items yet")
-    browser.script('await (await import("/console/api.js")).call("DeleteTable", { TableName: "renewed" })')
+    call(browser, "DeleteTable", TableName="renewed")
     browser.wait_for("There is no table renewed")
     browser.script(create)
     browser.wait_for("No items yet")
@@ -121,8 +123,8 @@ def test_a_request_can_be_opened_that_failed_before_the_page_requests_was_shown(
     browser.open(server.url)
     browser.wait_for("of 3 nodes")
     browser.script(
-        """
-        const { call } = await import("/console/api.js");
+        PROGRAM
+        + """
         await call("GetItem", { TableName: "missing", Key: { id: { S: "unseen" } } }).catch(() => null);
         """
     )
@@ -140,11 +142,13 @@ def test_the_page_cluster_stays_with_its_table_when_all_nodes_were_down(
     make_table(browser, "zebra")
     browser.open(f"{server.url}/#/cluster/zebra")
     browser.wait_for("Throttle zebra")
-    inject = """
-        const { control } = await import("/console/api.js");
+    inject = (
+        PROGRAM
+        + """
         const nodes = (await control("GET", "cluster")).nodes.filter((node) => node.alive === (arguments[0] === "crash"));
         for (const { id } of nodes) await control("POST", "faults", { verb: arguments[0], node: id });
         """
+    )
     browser.script(inject, "crash")
     browser.wait_for("0 of 3 nodes")
     browser.wait_until("return !document.body.innerText.includes('Throttle zebra')")
@@ -175,8 +179,8 @@ def test_requests_are_signed_with_the_keys_of_the_user(browser: Browser, tmp_pat
 def test_every_condition_of_the_form_is_a_valid_request(browser: Browser, server: Server) -> None:
     browser.open(server.url)
     refused = browser.script(
-        """
-        const { call } = await import("/console/api.js");
+        PROGRAM
+        + """
         const { emptyForm, toRequest } = await import("/console/query.js");
         const { OF_FILTERS, OF_SORT_KEYS } = await import("/console/find_form.js");
         const key = [{ AttributeName: "id", KeyType: "HASH" }, { AttributeName: "at", KeyType: "RANGE" }];
@@ -203,8 +207,8 @@ def test_every_condition_of_the_form_is_a_valid_request(browser: Browser, server
 def test_copied_code_sends_the_same_request(browser: Browser, server: Server) -> None:
     browser.open(server.url)
     codes: dict[str, str] = browser.script(
-        """
-        const { call } = await import("/console/api.js");
+        PROGRAM
+        + """
         const { LANGUAGES } = await import("/console/code.js");
         const key = { KeySchema: [{ AttributeName: "id", KeyType: "HASH" }] };
         const types = [{ AttributeName: "id", AttributeType: "S" }];
@@ -231,8 +235,8 @@ def test_copied_code_sends_the_same_request(browser: Browser, server: Server) ->
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"{code}\n{done.stderr}"
     items = browser.script(
-        """
-        const { call } = await import("/console/api.js");
+        PROGRAM
+        + """
         return (await call("Scan", { TableName: "code", ConsistentRead: true })).Items;
         """
     )

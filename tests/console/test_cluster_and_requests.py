@@ -5,7 +5,7 @@ import re
 import pytest
 
 from console.browser import Browser
-from console.calls import make_table, put
+from console.calls import PROGRAM, make_table, put
 from dynamodb.support.server import Server, serving
 from trinamo.console.pages import ASSETS
 
@@ -138,8 +138,8 @@ def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
         browser.open(f"{server.url}/#/requests")
         make_table(browser, TABLE)
         browser.script(
-            """
-            const { call } = await import("/console/api.js");
+            PROGRAM
+            + """
             await call("PutItem", { TableName: "orders", Item: { id: { S: "a" } }, ReturnConsumedCapacity: "TOTAL" });
             await call("GetItem", { TableName: "orders", Key: { id: { S: "a" } } });
             await call("GetItem", { TableName: "missing", Key: { id: { S: "a" } } }).catch(() => null);

@@ -33,7 +33,7 @@ def codes(browser: Browser, server: Server, parameters: Any, operation: str = "P
     browser.open(server.url)
     return browser.script(
         """
-        const { session } = await import("/console/api.js");
+        const { session } = await import("/console/session.js");
         const { LANGUAGES } = await import("/console/code.js");
         const before = { ...session };
         Object.assign(session, { region: arguments[2], account: arguments[2] });

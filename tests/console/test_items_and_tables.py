@@ -5,7 +5,7 @@ import json
 import pytest
 
 from console.browser import Browser
-from console.calls import call, make_table, put
+from console.calls import call, make_table, put, put_all
 from dynamodb.support.server import Server
 
 pytestmark = pytest.mark.slow
@@ -78,15 +78,7 @@ def test_nested_values_unfold_below_their_row(browser: Browser, server: Server) 
 
 
 def test_the_next_pages_are_read_at_the_end_of_the_grid(browser: Browser, server: Server) -> None:
-    browser.script(
-        """
-        const { writeAll } = await import("/console/api.js");
-        const item = (n) => ({ PutRequest: { Item: { id: { S: String(n) } } } });
-        await writeAll(arguments[0], Array.from({ length: arguments[1] }, (_, n) => item(n)));
-        """,
-        TABLE,
-        PAGE + 5,
-    )
+    put_all(browser, TABLE, [{"id": {"S": str(n)}} for n in range(PAGE + 5)])
     show(browser, server)
     browser.wait_for(f"{PAGE:,} items so far")
     browser.script("document.querySelector('.grid').scrollTop = 1e6")
@@ -143,10 +135,13 @@ def test_a_table_gets_an_index_a_stream_and_a_time_to_live(browser: Browser, ser
         browser.click("Turn on")  # the first of those that are off
         if "expire" in setting:
             browser.press("Attribute")
+        else:
+            browser.choose("View type", "keys only")
+            browser.click("Turn on")
         browser.wait_for(setting)
     table = call(browser, "DescribeTable", TableName=TABLE)["Table"]
     assert {index["IndexName"] for index in table["GlobalSecondaryIndexes"]} == {"by-customer", "by-city"}
-    assert table["StreamSpecification"]["StreamEnabled"]
+    assert table["StreamSpecification"] == {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
 
 
 def test_a_table_is_made_with_a_local_index_that_has_some_attributes(
@@ -165,7 +160,7 @@ def test_a_table_is_made_with_a_local_index_that_has_some_attributes(
     browser.choose("Index projection", "keys and…")
     browser.write("Included attributes", "country, device")
     browser.click("Create table")
-    browser.wait_for("Table visits created.")
+    browser.wait_for("Table visits created in us-east-1.")
     (index,) = call(browser, "DescribeTable", TableName="visits")["Table"]["LocalSecondaryIndexes"]
     assert [key["AttributeName"] for key in index["KeySchema"]] == ["page", "user"]
     assert index["Projection"] == {"ProjectionType": "INCLUDE", "NonKeyAttributes": ["country", "device"]}
@@ -190,7 +185,7 @@ def test_all_items_are_downloaded_and_deleted(browser: Browser, server: Server) 
     browser.click("Delete all items")
     browser.wait_for("The table and its indexes are kept.")
     browser.click("Delete all items")
-    browser.wait_for("All items deleted.")
+    browser.wait_for("All items deleted: 2 from orders in us-east-1.")
     assert ids(browser) == set()
 
 
@@ -206,7 +201,7 @@ def test_a_table_is_duplicated_with_its_items_and_deleted(browser: Browser, serv
     browser.click("Delete table")
     browser.wait_for("This cannot be undone")
     browser.click("Delete table")
-    browser.wait_for("Table orders deleted.")
+    browser.wait_for("Table orders deleted in us-east-1.")
     browser.wait_until(
         'return (await (await import("/console/api.js")).listTables()).join() === "orders-copy"'
     )

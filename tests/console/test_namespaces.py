@@ -51,7 +51,7 @@ def test_the_keys_of_an_earlier_test_do_not_decide_the_account(browser, server):
     server.change("reset")
     fill(browser, server, HOME)
     keys = {"account": "ada", "secret": "secret"}
-    browser.script('return (await import("/console/api.js")).remember(arguments[0])', keys)
+    browser.script('return (await import("/console/session.js")).remember(arguments[0])', keys)
     visit(browser, server, "cluster", FOREIGN)
     with pytest.raises(AssertionError, match="ResourceInUseException"):
         make_table(browser, "orders")
@@ -116,7 +116,7 @@ def test_access_keys_decide_the_account(browser, tmp_path, token):
         browser.open(f"{server.url}/#/cluster")
         for key in "ada", "bob":
             keys = {"account": key, "secret": "secret", "controlToken": token}
-            browser.script('return (await import("/console/api.js")).remember(arguments[0])', keys)
+            browser.script('return (await import("/console/session.js")).remember(arguments[0])', keys)
             make_table(browser, "orders")
             make_table(browser, f"private-{key}")
             for id_ in "abcdef":

@@ -80,7 +80,7 @@ def test_a_url_runs_a_statement_only_if_it_reads(browser, server):
         browser.open(f"{server.url}/#/tables/orders/items?{urlencode(parameters)}")
 
     visit(partiql="DELETE FROM orders WHERE id = 'a'")
-    browser.wait_for("Not run yet")
+    browser.wait_for("Waiting for Run")
     visit(partiql="SELECT * FROM orders WHERE id = 'a'")
     wait_for_ids(browser, "a")
     visit(filter='["total", "= :v0 OR", "N", "1", ""]')

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from console.calls import PROGRAM
 from dynamodb.support.server import serving
 from server.test_sandboxes import TABLE
 from trinamo.client.control import ControlClient
@@ -12,7 +13,7 @@ from trinamo.model.requests.signing import Credentials
 pytestmark = pytest.mark.slow
 
 NAME = "<b>adds to a counter</b>"
-CALL = 'return (await import("/console/api.js")).call(...arguments)'
+CALL = PROGRAM + "return call(...arguments)"
 
 
 @pytest.mark.parametrize("auth", [False, True])

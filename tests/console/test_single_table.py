@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from console.browser import Browser
-from console.calls import call
+from console.calls import call, put_all
 from dynamodb.support.server import Server
 
 pytestmark = pytest.mark.slow
@@ -34,8 +34,7 @@ def item(partition: str, sort: str, **attributes: Any) -> dict[str, Any]:
 
 
 def store(browser: Browser, *items: dict[str, Any]) -> None:
-    requests = [{"PutRequest": {"Item": each}} for each in items]
-    browser.script('await (await import("/console/api.js")).writeAll(...arguments)', TABLE, requests)
+    put_all(browser, TABLE, list(items))
 
 
 def show(browser: Browser, server: Server, *items: dict[str, Any]) -> None:

@@ -36,7 +36,7 @@ def test_an_index_cannot_give_a_key_of_a_new_table_another_type(browser, server)
     browser.wait_for("card must have the same type in all keys.")
     browser.choose("Index: Partition key, type", "number")
     browser.click("Create table")
-    browser.wait_for("Table loans created.")
+    browser.wait_for("Table loans created in us-east-1.")
     assert described(browser, "loans")["AttributeDefinitions"][0]["AttributeType"] == "N"
 
 
@@ -51,7 +51,7 @@ def test_a_duplicate_that_would_lack_items_is_not_created(browser, server):
     assert call(browser, "ListTables")["TableNames"] == ["loans"]
     browser.write("Partition key", "code")
     browser.click("Create table")
-    browser.wait_for("Table loans-copy created.")
+    browser.wait_for("Table loans-copy created in us-east-1.")
     assert call(browser, "Scan", TableName="loans-copy")["Count"] == 3
 
 
@@ -68,7 +68,7 @@ def test_a_duplicate_keeps_index_keys_projected_names_and_the_stream_view(browse
     open_dialog(browser, server, "Duplicate table")
     browser.wait_for("It gets no other settings")
     browser.click("Create table")
-    browser.wait_for("Table loans-copy created.")
+    browser.wait_for("Table loans-copy created in us-east-1.")
     copy = described(browser, "loans-copy")
     assert {name: copy["GlobalSecondaryIndexes"][0][name] for name in index} == index
     assert copy["StreamSpecification"] == stream

@@ -52,7 +52,7 @@ def _names() -> frozenset[str]:
     return frozenset(path.name for path in ASSETS.iterdir())
 
 
-@lru_cache(64)
+@lru_cache(128)
 def _read(name: str) -> Answer:
     path = ASSETS / name
     return Answer(200, path.read_bytes(), _TYPES[path.suffix], _HEADERS)

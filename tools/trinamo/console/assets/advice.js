@@ -1,10 +1,12 @@
 // The page Advice: the findings of chaos, and mistakes and waste in the requests that the cluster has seen.
 
 import { count, h, poll, render } from "./dom.js";
-import { control, session } from "./api.js";
+import { view } from "./api.js";
 import { bugsOfRun } from "./bugs.js";
+import { write } from "./gate.js";
 import { raceTimelines } from "./race.js";
 import { linkToRequests } from "./requests.js";
+import { presentPlace, session } from "./session.js";
 
 const REFRESH = 1000;
 const INVITATION =
@@ -14,8 +16,12 @@ const INVITATION =
 export function advicePage() {
   const element = h("div.advice");
   const failed = (error) => render(element, h("p.problem", error.message));
-  const button = (name, title, method) =>
-    h(name, { onclick: () => control(method, "advice", {}).then(refresh, failed) }, title);
+  const place = presentPlace();
+  const button = (name, title, method) => {
+    const route = `${method} advice`;
+    const onclick = (event) => write(event, { place, requests: [route] }, (writer) => writer.control(route, {})).then(refresh, failed);
+    return h(name, { onclick }, title);
+  };
   const draw = ({ watching, requests, findings, dropped, large }) => {
     if (!watching) return [h("h2", "Advice"), h("p", INVITATION), button("button.primary", "Start watching", "POST")];
     const more = dropped ? ", and more that were not kept" : "";
@@ -36,8 +42,8 @@ export function advicePage() {
   const drawServer = (advice) => [bugsOfRun(advice.chaos ?? []), draw(advice)];
   const read = async () =>
     session.sandbox
-      ? drawSandbox(await control("GET", `sandboxes/${session.sandbox.id}`))
-      : drawServer(await control("GET", "advice"));
+      ? drawSandbox(await view(`sandboxes/${session.sandbox.id}`))
+      : drawServer(await view("advice"));
   const refresh = poll(element, REFRESH, async () => render(element, await read()), failed);
   return element;
 }

@@ -1,7 +1,7 @@
 // The header's second row: what makes the server behave unusually now. It is hidden while there is nothing.
 
 import { count, h } from "./dom.js";
-import { control } from "./api.js";
+import { view } from "./api.js";
 import { lostMajority } from "./majority.js";
 
 const NAMED_MAX = 3; // faults
@@ -12,8 +12,8 @@ export const NO_ALERTS = { faults: [], offset: 0, lost: null };
 export async function readAlerts(cluster, last) {
   const lost = lostMajority(cluster);
   const [{ faults }, { offset_s: offset }] = await Promise.all([
-    control("GET", "faults").catch(() => last),
-    cluster.upstream ? { offset_s: 0 } : control("GET", "clock").catch(() => ({ offset_s: last.offset })),
+    view("faults").catch(() => last),
+    cluster.upstream ? { offset_s: 0 } : view("clock").catch(() => ({ offset_s: last.offset })),
   ]);
   return { faults, offset, lost };
 }

@@ -1,11 +1,14 @@
 // The page Backups: the backups of an account and Region, the copies in progress, and the space that histories take.
 
 import { count, h, poll, render, size } from "./dom.js";
-import { call, control, session } from "./api.js";
+import { view } from "./api.js";
 import { linkTo } from "./details.js";
+import { confirm, openForm } from "./dialogs.js";
+import { boundInput, field, select } from "./fields.js";
 import { jobList } from "./jobs.js";
-import { boundInput, confirm, field, form, notice, open, select } from "./dialogs.js";
-import { readNamespace } from "./namespace.js";
+import { placeText, readNamespace } from "./namespace.js";
+import { notice } from "./notices.js";
+import { goTo, presentPlace, session } from "./session.js";
 import { sortableTable } from "./sorting.js";
 
 const REFRESH = 1000;
@@ -21,35 +24,40 @@ export function timeText(seconds, exact = false) {
 }
 
 // Asks for the name of a new table, begins a restore into it, and goes to where its progress is shown.
-export function askForRestore(source, text, operation, request) {
-  const target = { name: `${source.slice(0, 246)}-restored` };
-  const restore = async () => {
-    await call(operation, { ...request, TargetTableName: target.name });
-    location.hash = linkTo(target.name);
+export function askForRestore(place, source, text, operation, request) {
+  const chosen = { name: `${source.slice(0, 246)}-restored` };
+  const save = (submit) => {
+    const { name } = chosen;
+    return submit({ table: name, backup: request.BackupArn, requests: [operation] }, async (writer) => {
+      await writer.call(operation, { ...request, TargetTableName: name });
+      notice(`Table ${name} is being restored in ${placeText(place)}.`);
+      goTo(place, linkTo(name));
+    });
   };
   const fields = [
     h("p", `${text} Indexes are restored too. The stream, TTL and PITR settings are not.`),
-    field("New table", boundInput(target, "name", { ...NAME, autofocus: true })),
+    field("New table", boundInput(chosen, "name", { ...NAME, autofocus: true })),
   ];
-  open("Restore as new table", (close) => form(fields, "Restore", restore, close));
+  openForm("Restore as new table", { target: { place }, fields, verb: "Restore", save });
 }
 
 const tableOf = (arn) => arn.split("/")[1];
 
 function progress({ items, source_items: total }) {
   const text = `${(items ?? 0).toLocaleString("en")} of ${total === null ? "?" : count(total, "item")}`;
-  return h("span.progress", h("progress", { max: total || 1, value: items ?? 0 }), h("span.faint", text));
+  return h("span.progress", h("progress", { "aria-label": "Copied items", max: total || 1, value: items ?? 0 }), h("span.faint", text));
 }
 
 // What a table shows in the place of its items while it is being restored.
 export class Restoring {
-  constructor(description) {
+  constructor(place, description) {
+    this.place = place;
     this.element = h("div.empty");
     this.update(description);
   }
 
   async update({ TableArn, RestoreSummary }) {
-    const { copies } = await control("GET", "backups").catch(() => ({ copies: [] }));
+    const { copies } = await view("backups", "", this.place).catch(() => ({ copies: [] }));
     const copy = copies.find((each) => each.arn === TableArn);
     const source = `${tableOf(RestoreSummary.SourceTableArn)} as it was at ${timeText(RestoreSummary.RestoreDateTime)}`;
     render(this.element, h("h2", "Being restored"), h("p", `From ${source}`), copy && progress(copy));
@@ -58,6 +66,7 @@ export class Restoring {
 
 class BackupsPage {
   constructor() {
+    this.place = presentPlace();
     this.element = h("div.scrolls.backups");
     const onerror = (error) => {
       this.jobs = undefined; // it ends with its place in the page
@@ -67,9 +76,9 @@ class BackupsPage {
   }
 
   async #refresh() {
-    const cluster = await control("GET", "cluster");
-    const { account, region, has } = await readNamespace(cluster);
-    const known = await control("GET", "backups", undefined, `account=${account}&region=${encodeURIComponent(region)}`);
+    const cluster = await view("cluster");
+    const { account, region, has } = await readNamespace(cluster, this.place);
+    const known = await view("backups", `account=${account}&region=${encodeURIComponent(region)}`);
     this.backups = known.backups.reverse();
     this.tables = cluster.tables.filter(has);
     Object.assign(this, { copies: known.copies, nodes: cluster.nodes });
@@ -96,13 +105,16 @@ class BackupsPage {
     const copy = this.copies.find((each) => each.arn === arn || each.source === arn);
     const restore = () => {
       const text = `The new table gets the items that ${backup.table} had at ${timeText(backup.created_at)}.`;
-      askForRestore(backup.table, text, "RestoreTableFromBackup", { BackupArn: arn });
+      askForRestore(this.place, backup.table, text, "RestoreTableFromBackup", { BackupArn: arn });
     };
-    const remove = () =>
-      confirm(`Delete backup ${name}?`, "This cannot be undone.", "Delete backup", async () => {
-        await call("DeleteBackup", { BackupArn: arn });
+    const remove = () => {
+      const text = `It has ${count(backup.items, "item")} of ${backup.table}, from ${timeText(backup.created_at)}. This cannot be undone.`;
+      const target = { place: this.place, backup: arn, requests: ["DeleteBackup"] };
+      confirm(`Delete backup ${name}?`, text, "Delete backup", target, async (writer) => {
+        await writer.call("DeleteBackup", { BackupArn: arn });
         this.refresh();
       });
+    };
     const buttons = [
       h("button", { onclick: restore }, "Restore"),
       backup.expires_at === null
@@ -139,7 +151,7 @@ class BackupsPage {
       fullest &&
         h(
           "p.progress",
-          h("progress", { max: fullest.history_bytes_max, value: fullest.history_bytes }),
+          h("progress", { "aria-label": "Space for histories", max: fullest.history_bytes_max, value: fullest.history_bytes }),
           h("span.faint", `${size(fullest.history_bytes)} of ${size(fullest.history_bytes_max)} on the fullest node (--history-bytes)`),
         ),
     ];
@@ -151,17 +163,20 @@ class BackupsPage {
       table: names.includes(session.table) ? session.table : names[0],
       name: timeText(Date.now() / 1000).replace(" ", "_").replaceAll(":", "."),
     };
-    const save = async () => {
-      await call("CreateBackup", { TableName: chosen.table, BackupName: chosen.name });
-      notice(`${chosen.table} is being backed up.`);
-      this.refresh();
+    const save = (submit) => {
+      const { table, name } = chosen;
+      return submit({ table, requests: ["CreateBackup"] }, async (writer) => {
+        await writer.call("CreateBackup", { TableName: table, BackupName: name });
+        notice(`${table} is being backed up.`);
+        this.refresh();
+      });
     };
     const onchange = (event) => (chosen.table = event.target.value);
     const options = names.map((name) => [name, name]);
     const fields = [
-      field("Table", select({ value: chosen.table, onchange }, options)),
+      field("Table", select({ value: chosen.table, autofocus: true, onchange }, options)),
       field("Backup name", boundInput(chosen, "name", NAME)),
     ];
-    open("New backup", (close) => form(fields, "Back up", save, close));
+    openForm("New backup", { target: { place: this.place }, fields, verb: "Back up", save });
   }
 }

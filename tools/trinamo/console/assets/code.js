@@ -4,9 +4,10 @@
 // Any program may have sent the request, and the Region and account come from signatures. So every name and value is quoted.
 
 import { h } from "./dom.js";
-import { session } from "./api.js";
-import { notice, open } from "./dialogs.js";
+import { open } from "./dialogs.js";
 import { Call, toDocument } from "./documents.js";
+import { notice } from "./notices.js";
+import { session } from "./session.js";
 
 const snake = (name) => name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase();
 const kebab = (name) => snake(name).replaceAll("_", "-");
@@ -124,6 +125,11 @@ const shellWord = (text) => (/^[\w.:/-]+$/.test(text) ? text : `'${text.replaceA
 
 export const trinamoCommand = (words) => `trinamo ${words} --endpoint ${shellWord(location.origin)}`;
 
+const hasBinary = (value) =>
+  value !== null &&
+  typeof value === "object" &&
+  (typeof value.B === "string" || Array.isArray(value.BS) || Object.values(value).some(hasBinary));
+
 export function commandLine(operation, parameters) {
   const option = ([name, value]) =>
     typeof value === "boolean"
@@ -133,7 +139,8 @@ export function commandLine(operation, parameters) {
   const options = members.every(isOption) ? members.map(option) : [`--cli-input-json ${shellWord(json(parameters))}`];
   const keys = session.secret ? "" : `AWS_ACCESS_KEY_ID=${shellWord(key())} AWS_SECRET_ACCESS_KEY=any `;
   const target = `--endpoint-url ${shellWord(location.origin)} --region ${shellWord(session.region)}`;
-  return `${[`${keys}aws ${service(operation)} ${kebab(operation)}`, target, ...options].join(" \\\n  ")}\n`;
+  const note = hasBinary(parameters) ? "# Binary values need version 2 of the AWS CLI. Version 1 would store the base64 text itself.\n" : "";
+  return `${note}${[`${keys}aws ${service(operation)} ${kebab(operation)}`, target, ...options].join(" \\\n  ")}\n`;
 }
 
 function client(operation, parameters) {

@@ -4,7 +4,7 @@
 
 import { count, h, render } from "./dom.js";
 import { dateNote } from "./dates.js";
-import { attributeOf, isNested, preview, tree, typeOf } from "./values.js";
+import { attributeOf, isNested, keyPreview, preview, tree, typeOf } from "./values.js";
 
 const STEP = 200; // items that are added to the page when its end comes near
 const NEAR = 600; // pixels
@@ -59,7 +59,7 @@ export class Collections {
       for (const item of shown) drawn.add(item);
       const isLast = sections.length === this.groups.size - 1;
       const size = `${count(items.length, "item")}${isLast && !this.isComplete ? " so far" : ""}`;
-      const head = h("header", h("div", h("h3", keyText(items[0], this.key[0])), h("small", size)));
+      const head = h("header", h("div", h("h3", keyCell(items[0], this.key[0])), h("small", size)));
       const body = h(
         "div",
         shown.map((item) => this.#item(item)),
@@ -94,11 +94,11 @@ export class Collections {
     const ordered = names.sort((a, b) => this.keys.includes(a) - this.keys.includes(b));
     const attribute = (name) => {
       const [value, isKey] = [item[name], this.keys.includes(name)];
-      const text = () => h("span", { class: `value ${typeOf(value)}` }, preview(value, isKey ? Infinity : TEXT_MAX));
+      const text = () => h("span", { class: `value ${typeOf(value)}` }, isKey ? keyPreview(value, Infinity) : preview(value, TEXT_MAX));
       const shown = isNested(value) || value.S === "" ? tree(value, false) : [text(), dateNote(name, value)];
       return h("div", { class: isKey ? "of-index" : "" }, h("dt", name), h("dd", shown));
     };
-    return [sort && h("div.sort", keyText(item, sort)), h("dl.attributes", ordered.map(attribute))];
+    return [sort && h("div.sort", keyCell(item, sort)), h("dl.attributes", ordered.map(attribute))];
   }
 
   #onkey(event, item) {
@@ -113,8 +113,8 @@ export class Collections {
   }
 }
 
-function keyText(item, name) {
+function keyCell(item, name) {
   const value = attributeOf(item, name);
   if (value === undefined) return h("span.faint", "(not in the response)");
-  return [value.B ?? preview(value, Infinity), dateNote(name, value)];
+  return [keyPreview(value, Infinity), dateNote(name, value)];
 }

@@ -6,7 +6,7 @@
 import { h } from "./dom.js";
 import { dateNote, dateOf } from "./dates.js";
 import { compareAttributes } from "./sorting.js";
-import { attributeOf, isNested, preview, typeOf } from "./values.js";
+import { attributeOf, isNested, keyPreview, preview, typeOf } from "./values.js";
 
 const COLUMNS_MAX = 100;
 const WIDTH_MIN = 70; // pixels
@@ -28,7 +28,7 @@ const measure = (text) => canvas.measureText(text).width;
 // Returns the columns, and how many attributes have none. `key` has the names of the key that was searched, `first` those
 // and the table's, `keys` those of all indexes too. `room` is the width of the grid. `unfold(item)` shows nested values.
 export function itemColumns(items, { key, first, keys, room, unfold }) {
-  const attributes = survey(items);
+  const attributes = survey(items, keys);
   const names = [...new Set([...first, ...attributes.keys()])].filter((name) => attributes.has(name));
   const frozen = names.filter((name) => key.includes(name)).slice(0, FROZEN_MAX);
   const widths = share(
@@ -40,20 +40,21 @@ export function itemColumns(items, { key, first, keys, room, unfold }) {
     const { isNumber, hasDate, texts } = attributes.get(name);
     const width = Math.min(WIDTH_MAX, widthOf(name, texts, hasDate));
     const sort = { id: name, value: (item) => attributeOf(item, name), compare: compareAttributes };
-    const column = { title, class: isNumber ? "number" : "", width, sort, cell: (item) => cell(item, name, unfold) };
+    const show = keys.includes(name) ? keyPreview : preview;
+    const column = { title, class: isNumber ? "number" : "", width, sort, cell: (item) => cell(item, name, unfold, show) };
     if (position >= frozen.length) return column;
     return {
       ...column,
       width: widths[position],
       isFrozen: true,
-      cell: (item) => keyCell(item, name, widths[position]),
+      cell: (item) => keyCell(item, name, widths[position], unfold),
     };
   });
   return { columns, omitted: names.length - columns.length };
 }
 
 // name -> { isNumber, hasDate, texts }, in the order in which the names appear.
-function survey(items) {
+function survey(items, keys) {
   const attributes = new Map();
   for (const item of items)
     for (const [name, value] of Object.entries(item)) {
@@ -62,7 +63,7 @@ function survey(items) {
       const isDate = dateOf(name, value) !== undefined;
       attribute.isNumber &&= value.N !== undefined && !isDate;
       attribute.hasDate ||= isDate;
-      attribute.texts.add(preview(value, 48));
+      attribute.texts.add((keys.includes(name) ? keyPreview : preview)(value, 48));
     }
   return attributes;
 }
@@ -77,7 +78,7 @@ export function widthOf(name, texts, hasDate) {
 function keyWidth(items, name) {
   const values = items.map((item) => attributeOf(item, name)).filter((value) => value !== undefined);
   const hasDate = values.some((value) => dateOf(name, value));
-  return widthOf(name, new Set(values.map((value) => preview(value, Infinity))), hasDate);
+  return widthOf(name, new Set(values.map((value) => keyPreview(value, Infinity))), hasDate);
 }
 
 // Narrows one or two widths to `room`. One that needs less than half of it stays.
@@ -86,20 +87,21 @@ function share(widths, room) {
   return widths.map((width) => Math.floor(Math.min(width, Math.max(room / widths.length, room - (total - width)))));
 }
 
-function cell(item, name, unfold) {
+function cell(item, name, unfold, show = preview) {
   const value = attributeOf(item, name);
   if (value === undefined) return "";
   if (isNested(value)) {
     const onclick = () => unfold(item);
     return h("button.nested", { type: "button", title: "Expand", tabindex: -1, onclick }, preview(value));
   }
-  const title = value.S?.length > 20 ? preview(value, 2048) : undefined; // the cell may cut it
-  return [h("span", { class: typeOf(value), title }, preview(value)), dateNote(name, value)];
+  const title = show(value).length > 20 ? show(value, 2048) : undefined; // the cell may cut it
+  return [h("span", { class: typeOf(value), title }, show(value)), dateNote(name, value)];
 }
 
-function keyCell(item, name, width) {
-  const text = attributeOf(item, name)?.S;
-  if (text === undefined) return cell(item, name);
+function keyCell(item, name, width, unfold) {
+  const value = attributeOf(item, name);
+  const text = value?.S ?? value?.B;
+  if (text === undefined) return cell(item, name, unfold);
   const [needed, room] = [measure(text), width - PADDING];
   if (needed <= room) return h("span.S", text);
   const characters = [...text];

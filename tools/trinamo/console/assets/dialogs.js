@@ -1,107 +1,105 @@
-// Notices, dialogs, and the parts of forms.
+// Dialogs: questions and forms. One that writes names its target, and keeps that target even if the page behind it changes.
 
 import { h } from "./dom.js";
-import { tableBehind } from "./namespace.js";
+import { write } from "./gate.js";
+import { placeText, tableBehind } from "./namespace.js";
+import { attempt, notice, raiseNotices } from "./notices.js";
 
-const NOTICE_MS = 5000; // an error stays until it is closed
-
-export function notice(text, kind = "info") {
-  const note = h(
-    "p.notice",
-    { class: kind },
-    text,
-    h("button.plain", { "aria-label": "Close", onclick: () => note.remove() }, "×"),
-  );
-  document.getElementById("notices").append(note);
-  if (kind !== "error") setTimeout(() => note.remove(), NOTICE_MS);
-}
-
-// Performs an action that a click has started, and shows its error.
-export async function attempt(action) {
-  try {
-    await action();
-  } catch (error) {
-    notice(error.message, "error");
-  }
-}
-
-// For a dialog that changes the table with this name.
-function aliasWarning(name) {
-  const table = tableBehind(name);
-  return table && h("p.alias-warning", `${name} is an alias. This changes table ${table.name} in ${table.region}.`);
+// `replicas` are the other Regions of a global table. A change of the whole cluster has `isEverywhere`.
+function targetLines({ place, table, replicas = [], isEverywhere }) {
+  if (!place || isEverywhere) return [];
+  const real = tableBehind(table, place);
+  const others = replicas.length > 0 && ` Changes of items also reach ${replicas.join(", ")}.`;
+  return [
+    h("p.target", table === undefined ? "In " : ["Table ", h("b", table), " in "], h("b", placeText(place)), ".", others),
+    real ? h("p.alias-warning", `${table} is an alias. This changes table ${real.name} in ${real.region}.`) : "",
+  ];
 }
 
 // Opens a dialog. `build(close)` returns its content. Escape closes it, and the focus returns to where it was.
-// `table` is the name of the table that the dialog changes.
-export function open(title, build, { side = false, table } = {}) {
-  const before = document.activeElement;
+// Then `onclose(reopen)` is called.
+export function open(title, build, { side = false, target = {}, onclose } = {}) {
+  const dialog = h("dialog", { class: side ? "side" : "", "aria-label": title });
   const close = () => dialog.close();
-  const onclose = () => {
-    dialog.remove();
-    before?.focus();
+  const show = () => {
+    const before = document.activeElement;
+    dialog.onclose = () => {
+      raiseNotices();
+      dialog.remove();
+      before?.focus();
+      onclose?.(show);
+    };
+    document.body.append(dialog);
+    dialog.showModal();
+    raiseNotices();
   };
-  const dialog = h("dialog", { class: side ? "side" : "", "aria-label": title, onclose });
   const closeButton = h("button.plain", { type: "button", "aria-label": "Close", onclick: close }, "×");
-  dialog.append(h("header", h("h2", title), closeButton), aliasWarning(table) ?? "", build(close));
-  document.body.append(dialog);
-  dialog.showModal();
+  dialog.append(h("header", h("h2", title), closeButton), ...targetLines(target), build(close));
+  show();
 }
 
-export function confirm(title, text, verb, action, options) {
+// Asks before a write to `target`, as gate.js describes it. If the user agrees, `work(writer)` is called.
+export function confirm(title, text, verb, target, work) {
   const build = (close) => {
     const onsubmit = (event) => {
       event.preventDefault();
       close();
-      attempt(action);
+      attempt(() => write(event, target, work));
     };
-    const cancel = h("button", { type: "button", onclick: close }, "Cancel");
-    return h("form", { onsubmit }, h("p", text), h("footer", cancel, h("button.danger", { autofocus: true }, verb)));
+    const cancel = h("button", { type: "button", autofocus: true, onclick: close }, "Cancel");
+    const paragraphs = [text].flat().map((paragraph) => paragraph && h("p", paragraph));
+    return h("form", { onsubmit }, paragraphs, h("footer", cancel, h("button.danger", verb)));
   };
-  open(title, build, options);
+  open(title, build, { target });
 }
 
-// A form in a dialog. `save` may throw, and its error is shown in the form. `extra` are buttons at the left.
-export function form(fields, verb, save, close, extra = []) {
-  const problem = h("p.problem", { role: "alert", hidden: true });
-  const button = h("button.primary", verb);
-  const onsubmit = async (event) => {
-    event.preventDefault();
-    button.disabled = true;
-    problem.hidden = true;
-    try {
-      await save();
+// Opens a form. `save(submit)` may throw, and its error is shown in the form. To write, it calls `submit(more, work)` before
+// its first await. `more` completes the `target` of the dialog, and `work(writer)` is as for the gate.
+//
+// Cancel stops a save that is under way. Escape lets it finish, and a notice then has its error.
+// `extra(close)` returns buttons for the left. While `hasEdits()`, a closed form can be reopened.
+export function openForm(title, { target, fields, verb, save, extra = () => [], side, hasEdits = () => false }) {
+  let isSaving = false;
+  let isFinished = false;
+  let stop = () => {};
+  let reopen;
+  const onclose = (show) => {
+    reopen = ["Reopen", show];
+    if (!isSaving && !isFinished && hasEdits()) notice(`${title}: your edits were not saved.`, "caution", reopen);
+  };
+  const build = (close) => {
+    const problem = h("p.problem", { role: "alert", hidden: true });
+    const button = h("button.primary", verb);
+    const finish = () => {
+      isFinished = true;
       close();
-    } catch (error) {
-      problem.textContent = error.message;
-      problem.hidden = false;
-    }
-    button.disabled = false;
+    };
+    const onsubmit = async (event) => {
+      event.preventDefault();
+      if (isSaving) return; // a shortcut submits although the button is disabled
+      const submit = (more, work) =>
+        write(event, { ...target, ...more, place: target.place }, (writer) => {
+          stop = () => writer.stop();
+          return work(writer);
+        });
+      isSaving = button.disabled = problem.hidden = true;
+      try {
+        await save(submit);
+        finish();
+      } catch (error) {
+        problem.textContent = error.message;
+        problem.hidden = false;
+        if (!problem.isConnected) notice(`${title}: ${verb} did not finish. ${error.message}`, "error", hasEdits() ? reopen : undefined);
+      }
+      isSaving = button.disabled = false;
+      if (problem.isConnected && !problem.closest("dialog").contains(document.activeElement)) button.focus();
+    };
+    const oncancel = () => {
+      stop();
+      close();
+    };
+    const cancel = h("button", { type: "button", onclick: oncancel }, "Cancel");
+    return h("form", { onsubmit }, fields, problem, h("footer", extra(finish), h("span.space"), cancel, button));
   };
-  const cancel = h("button", { type: "button", onclick: close }, "Cancel");
-  return h("form", { onsubmit }, fields, problem, h("footer", extra, h("span.space"), cancel, button));
+  open(title, build, { side, target, onclose });
 }
-
-// The key lets the input keep its text when `render` adds or removes other fields.
-export const field = (label, input, hint) =>
-  h("label.field", { key: label }, h("span", label), input, hint && h("small", hint));
-
-// `options`: [[value, label]]
-export const select = (properties, options) =>
-  h(
-    "select",
-    properties,
-    options.map(([value, label]) => h("option", { value, selected: value === properties.value }, label)),
-  );
-
-export const textInput = (properties) => h("input", { autocomplete: "off", spellcheck: "false", ...properties });
-
-// A text input that writes into a member of `target`.
-export const boundInput = (target, name, properties) =>
-  textInput({ ...properties, value: target[name], oninput: (event) => (target[name] = event.target.value.trim()) });
-
-export const checkbox = (label, checked, onchange) =>
-  h(
-    "label.check",
-    h("input", { type: "checkbox", checked, onchange: (event) => onchange(event.target.checked) }),
-    label,
-  );

@@ -1,14 +1,18 @@
 // Faults: the list of those that are active, and the dialogs that inject one.
 
 import { h, render, table } from "./dom.js";
-import { control, session } from "./api.js";
-import { boundInput, field, form, notice, open, select } from "./dialogs.js";
-import { readNamespace } from "./namespace.js";
+import { openForm } from "./dialogs.js";
+import { boundInput, field, readNumber, select } from "./fields.js";
+import { readNamespace, sandboxOf } from "./namespace.js";
+import { notice } from "./notices.js";
 // The server makes this module. It has what each step needs, and each verb's label and the member for its amount.
 import { STEPS, VERBS } from "./verbs.js";
 
+export const INJECT = "POST faults";
+
 const LABELS = { ms: "Milliseconds", lag_ms: "Milliseconds", items: "Items" };
 
+// `end(gesture, id)` ends a fault.
 export function faultTable(faults, end) {
   if (!faults.length) {
     return h("p.faint", "None. Faults show what your program does when requests are throttled or responses are lost.");
@@ -34,43 +38,45 @@ function faultRow({ id, verb, matched, fired, seed, needs, crashed, ...selection
       crashed ? h("div.problem", `Crashed ${crashed}.`) : needs && h("div.faint", `Needs ${needs}.`),
     ),
     h("td.number", `${fired.toLocaleString("en")} of ${matched.toLocaleString("en")}`),
-    h("td", h("button", { onclick: () => end(id) }, "End")),
+    h("td", h("button", { onclick: (event) => end(event, id) }, "End")),
   );
 }
 
 // Throttles a table until that is ended on the page Cluster.
-export function throttle(name, done = () => {}) {
+export function throttle(target, done = () => {}) {
+  const { place, table: name } = target;
   const share = select({ value: "1", autofocus: true }, [
     ["1", "all requests"],
     ["0.5", "50% of requests"],
     ["0.1", "10% of requests"],
   ]);
-  const start = async () => {
+  const save = async (submit) => {
     const probability = share.value === "1" ? {} : { probability: Number(share.value) };
-    await inject({ verb: "throttle", table: name, ...probability });
+    await inject(submit, place, { verb: "throttle", table: name, ...probability });
     notice(`${name} is throttled until you end the fault on the Cluster page.`);
     done();
   };
   const explanation =
     "Reads and writes are rejected, as they are on AWS when they exceed the table's capacity. The SDKs retry them.";
-  open(`Throttle ${name}`, (close) => form([h("p", explanation), field("Applies to", share)], "Throttle", start, close));
+  openForm(`Throttle ${name}`, { target, fields: [h("p", explanation), field("Applies to", share)], verb: "Throttle", save });
 }
 
-export function crashAtStep(done) {
+export function crashAtStep(place, done) {
   const steps = Object.keys(STEPS);
   const needs = h("span");
   const explain = () => render(needs, `Needs ${STEPS[step.value]}.`);
   const step = select({ value: steps[0], autofocus: true, onchange: explain }, steps.map((name) => [name, name]));
   explain();
-  const start = async () => {
-    await control("POST", "faults", { verb: "crash_at", step: step.value });
+  const save = async (submit) => {
+    await submit({ requests: [INJECT] }, (writer) => writer.control(INJECT, { verb: "crash_at", step: step.value }));
     done();
   };
   const explanation = "The first node that reaches this step crashes, for any table. The fault fires once.";
-  open("Crash at a step", (close) => form([h("p", explanation), field("Step", step, needs)], "Start", start, close));
+  const fields = [h("p", explanation), field("Step", step, needs)];
+  openForm("Crash at a step", { target: { place, isEverywhere: true }, fields, verb: "Start", save });
 }
 
-export function newFault(tables, done) {
+export function newFault(place, tables, done) {
   const fault = { verb: "throttle", table: "", operation: "", probability: "", amount: "" };
   const fields = h("div.fields");
   const draw = () => {
@@ -82,11 +88,11 @@ export function newFault(tables, done) {
     };
     render(
       fields,
-      field("Fault", select({ value: fault.verb, onchange: choose }, verbs)),
+      field("Fault", select({ value: fault.verb, autofocus: true, onchange: choose }, verbs)),
       field(
         "Table",
         select({ value: fault.table, onchange: (event) => (fault.table = event.target.value) }, [
-          ["", "all"],
+          ["", sandboxOf(place) ? "all of this sandbox" : "all, in every account and Region"],
           ...tables.map((name) => [name, name]),
         ]),
       ),
@@ -106,17 +112,18 @@ export function newFault(tables, done) {
     );
   };
   draw();
-  const start = async () => {
-    await inject(parametersOf(fault));
+  const save = async (submit) => {
+    await inject(submit, place, parametersOf(fault));
     done();
   };
-  open("New fault", (close) => form([fields], "Start", start, close));
+  openForm("New fault", { target: { place }, fields, verb: "Start", save });
 }
 
-async function inject(fault) {
-  const table = fault.table && (await readNamespace()).qualify(fault.table);
-  await control("POST", "faults", { ...fault, table, sandbox: session.sandbox?.id });
-}
+const inject = (submit, place, fault) =>
+  submit({ requests: [INJECT] }, async (writer) => {
+    const table = fault.table && (await readNamespace(undefined, place)).qualify(fault.table);
+    await writer.control(INJECT, { ...fault, table, sandbox: sandboxOf(place) });
+  });
 
 const isOfRequests = (fault) => fault.verb !== "index_lag";
 
@@ -124,8 +131,8 @@ function parametersOf({ verb, table, operation, probability, amount }) {
   const parameters = { verb };
   if (table) parameters.table = table;
   if (isOfRequests({ verb }) && operation) parameters.operation = operation;
-  if (isOfRequests({ verb }) && probability) parameters.probability = Number(probability);
+  if (isOfRequests({ verb }) && probability) parameters.probability = readNumber("Probability", probability);
   const [, member] = VERBS[verb];
-  if (member) parameters[member] = Number(amount);
+  if (member) parameters[member] = readNumber(LABELS[member], amount);
   return parameters;
 }

@@ -1,18 +1,10 @@
 // The form above the items: conditions for a Query or a Scan, or a PartiQL statement.
 
 import { h, render } from "./dom.js";
-import { notice, select, textInput } from "./dialogs.js";
+import { select, textInput } from "./fields.js";
+import { notice } from "./notices.js";
 import { pathsOf, readPath, valueAt, writeName } from "./paths.js";
-import {
-  emptyForm,
-  emptyKeyValues,
-  forEachKeyAttribute,
-  hasIndex,
-  indexes,
-  keyConditions,
-  keyParts,
-  toRequest,
-} from "./query.js";
+import { emptyForm, emptyKeyValues, forEachKeyAttribute, hasIndex, indexes, keyParts, toRequest } from "./query.js";
 import { typeOf } from "./values.js";
 
 const COMPARISONS = [
@@ -89,7 +81,7 @@ function filterOf(text) {
 }
 
 export class FindForm {
-  // `find()` sends the request. `rows()` returns the items that are shown, whose attributes are suggested. `actions` are buttons.
+  // `find(gesture)` sends the request. `rows()` returns the items that are shown, whose attributes are suggested. `actions` are buttons.
   // `parameters` are those of the URL.
   constructor(table, { find, rows, actions, parameters }) {
     Object.assign(this, { table, find, rows, actions });
@@ -102,7 +94,7 @@ export class FindForm {
     this.statement = parameters.get("partiql") ?? `SELECT * FROM "${table.TableName}"`;
     const onsubmit = (event) => {
       event.preventDefault();
-      find();
+      find(event);
     };
     this.element = h("form.find", { onsubmit, "aria-label": "Find items" });
     this.draw();
@@ -125,17 +117,6 @@ export class FindForm {
     ];
   }
 
-  // Whether the request certainly changes nothing.
-  get isRead() {
-    return this.language === "form" || /^\s*select\b/i.test(this.statement);
-  }
-
-  // Whether the request finds all items.
-  get isUnconditional() {
-    const { form, table } = this;
-    return this.language === "form" && !keyConditions(table, form).keys.length && !form.filters.length;
-  }
-
   draw() {
     const tabs = LANGUAGES.map(([name, label]) => {
       const onclick = () => this.#change(this, "language", name);
@@ -147,7 +128,7 @@ export class FindForm {
     });
     render(
       this.element,
-      h("div.find-head", { key: "head" }, h("div.tabs", { role: "tablist" }, tabs), h("span.space"), this.actions),
+      h("div.find-head", { key: "head" }, h("div.tabs", { role: "tablist", "aria-label": "Language" }, tabs), h("span.space"), this.actions),
       this.language === "form"
         ? [this.#conditions(), this.form.filters.map((each) => this.#filter(each))]
         : this.#editor(),
@@ -161,7 +142,7 @@ export class FindForm {
 
   #editor() {
     const onkeydown = (event) => {
-      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.find();
+      if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.find(event);
     };
     const oninput = (event) => (this.statement = event.target.value);
     const hints = { key: "statement", rows: 3, spellcheck: "false", "aria-label": "PartiQL statement" };

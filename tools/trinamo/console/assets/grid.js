@@ -98,10 +98,17 @@ export class Grid {
     for (const row of [...this.unfolded.keys()]) if (!kept.has(row)) this.unfolded.delete(row);
     this.empty.hidden = rows.length > 0 || empty === undefined;
     if (empty !== undefined) this.empty.replaceChildren(...[empty].flat());
-    this.element.setAttribute("aria-rowcount", rows.length);
+    this.#setRoles(this.empty.hidden);
     this.#layout();
     this.element.scrollTop = anchor === undefined ? 0 : scrollTop + this.#top(rows.indexOf(anchor)) - before;
     this.draw();
+  }
+
+  // A grid may contain only rows. So while this one explains why it has none, it is a plain group for screen readers.
+  #setRoles(isGrid) {
+    this.element.role = isGrid ? "grid" : "group";
+    this.element.ariaRowCount = isGrid ? this.rows.length : null;
+    this.head.hidden = this.body.hidden = !isGrid;
   }
 
   #clear() {

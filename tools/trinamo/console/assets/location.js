@@ -1,7 +1,5 @@
 // The console's URLs: #/page/path?parameters. The parameters hold what must survive a reload, such as a query.
 
-import { session } from "./api.js";
-
 // Returns the decoded parts of the path, and the parameters.
 export function readLocation() {
   const [, path, query] = location.hash.match(/^#?\/?([^?]*)\??(.*)$/s);
@@ -22,8 +20,8 @@ export function writeParameters(pairs) {
   history.replaceState(null, "", location.hash.split("?")[0] + (query && `?${query}`));
 }
 
-// The parameters that make a link lead to this Region of the present account, also in another tab.
-export function namespaceParameters(region = session.region) {
-  const hasAccount = !session.secret && /^\d{12}$/.test(session.account);
-  return [["region", region], ...(hasAccount ? [["account", session.account]] : [])];
+// The parameters that make a link lead to the account of a place, in its Region or another, also in another tab.
+export function namespaceParameters(place, region = place.region) {
+  const hasAccount = !place.secret && /^\d{12}$/.test(place.account);
+  return [["region", region], ...(hasAccount ? [["account", place.account]] : [])];
 }

@@ -1,9 +1,11 @@
 // The panel Permissions of the page Requests: why requests were refused, who has a policy, and the least policy.
 
 import { h, poll, render, table } from "./dom.js";
-import { control } from "./api.js";
+import { view } from "./api.js";
 import { trinamoCommand } from "./code.js";
 import { open } from "./dialogs.js";
+import { write } from "./gate.js";
+import { presentPlace } from "./session.js";
 
 const REFRESH = 1000;
 const ROWS_MAX = 20;
@@ -11,9 +13,10 @@ const ROWS_MAX = 20;
 export function showPermissions() {
   const element = h("div.request");
   const failed = (error) => render(element, h("p.problem", error.message));
-  const clear = () => control("DELETE", "policy", {}).then(refresh, failed);
+  const target = { place: presentPlace(), requests: ["DELETE policy"] };
+  const clear = (event) => write(event, target, (writer) => writer.control("DELETE policy", {})).then(refresh, failed);
   const read = async () => {
-    const [shown, policy] = await Promise.all([control("GET", "permissions"), control("GET", "policy")]);
+    const [shown, policy] = await Promise.all([view("permissions"), view("policy")]);
     render(element, refusals(shown), keys(shown), leastPolicy(policy), h("footer", h("button", { onclick: clear }, "Clear")));
   };
   open("Permissions", () => element, { side: true });

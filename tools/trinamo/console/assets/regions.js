@@ -1,11 +1,15 @@
 // The page Regions: global tables with the lag between their replicas, the writes that were lost, and the faults of Regions.
 
 import { count, h, poll, render, table } from "./dom.js";
-import { control, session } from "./api.js";
+import { view } from "./api.js";
 import { commandLine } from "./code.js";
-import { attempt, boundInput, field, form, open, select } from "./dialogs.js";
-import { faultTable } from "./faults.js";
+import { openForm } from "./dialogs.js";
+import { INJECT, faultTable } from "./faults.js";
+import { boundInput, field, readNumber, select } from "./fields.js";
+import { write } from "./gate.js";
 import { readNamespace } from "./namespace.js";
+import { attempt } from "./notices.js";
+import { presentPlace, session } from "./session.js";
 import { inline } from "./values.js";
 
 const REFRESH = 1000;
@@ -22,6 +26,7 @@ function exampleCommand() {
 
 class RegionsPage {
   constructor() {
+    this.place = presentPlace();
     this.element = h("div.scrolls.regions");
     const failed = (error) => render(this.element, h("div.empty", h("p.problem", error.message)));
     poll(this.element, REFRESH, () => this.refresh(), failed);
@@ -29,7 +34,7 @@ class RegionsPage {
 
   async refresh() {
     const query = `account=${(await readNamespace()).account}`;
-    const [shown, { faults }] = await Promise.all([control("GET", "regions", undefined, query), control("GET", "faults")]);
+    const [shown, { faults }] = await Promise.all([view("regions", query), view("faults")]);
     this.shown = shown;
     this.faults = faults.filter((fault) => VERBS.includes(fault.verb));
     const named = shown.tables.flatMap(({ members, witness }) => [...members.map((each) => each.region), witness]);
@@ -37,14 +42,22 @@ class RegionsPage {
     render(this.element, this.regions.length || this.faults.length ? this.overview() : invitation(shown.shared));
   }
 
-  async inject(fault) {
-    await control("POST", "faults", fault);
+  async inject(writer, fault) {
+    await writer.control(INJECT, fault);
     await this.refresh();
   }
 
-  async end(ids) {
-    for (const id of ids) await control("DELETE", `faults/${id}`);
-    await this.refresh();
+  start(gesture, fault) {
+    attempt(() => write(gesture, { place: this.place, requests: [INJECT] }, (writer) => this.inject(writer, fault)));
+  }
+
+  end(gesture, ids) {
+    const requests = ids.map((id) => `DELETE faults/${id}`);
+    const work = async (writer) => {
+      for (const route of requests) await writer.control(route);
+      await this.refresh();
+    };
+    attempt(() => write(gesture, { place: this.place, requests }, work));
   }
 
   overview() {
@@ -53,7 +66,7 @@ class RegionsPage {
       h("div.cards", this.regions.map((region) => this.region(region))),
       shared && h("p.faint", SHARED),
       tables.map((each) => this.globalTable(each)),
-      this.faults.length > 0 && [h("h3", "Faults"), faultTable(this.faults, (id) => attempt(() => this.end([id])))],
+      this.faults.length > 0 && [h("h3", "Faults"), faultTable(this.faults, (event, id) => this.end(event, [id]))],
     ];
   }
 
@@ -63,11 +76,10 @@ class RegionsPage {
     const isAlone = (group) => group.length === 1 && group[0] === region;
     const cuts = this.faults.filter((fault) => fault.groups?.some(isAlone));
     const state = outages.length ? "down" : cuts.length ? "cut off" : "";
-    const button = (name, text, title, act) =>
-      h(name, { onclick: () => attempt(act), title, "aria-label": `${text} ${region}` }, text);
-    const end = (faults) => () => this.end(faults.map((fault) => fault.id));
-    const cut = () => this.inject({ verb: "partition_regions", groups: [[region], others] });
-    const stop = () => this.inject({ verb: "region_outage", region });
+    const button = (name, text, title, onclick) => h(name, { onclick, title, "aria-label": `${text} ${region}` }, text);
+    const end = (faults) => (event) => this.end(event, faults.map((fault) => fault.id));
+    const cut = (event) => this.start(event, { verb: "partition_regions", groups: [[region], others] });
+    const stop = (event) => this.start(event, { verb: "region_outage", region });
     const canCut = !this.shown.shared && others.length > 0;
     return h(
       "div.card",
@@ -115,15 +127,17 @@ class RegionsPage {
     const options = [["", "any Region"], ...members.map(({ region }) => [region, region])];
     const choice = (end) => select({ value: "", onchange: (event) => (given[end] = event.target.value) }, options);
     const fields = [
+      h("p", "This delays the global tables with this name in all accounts."),
       field("From", choice("from")),
       field("To", choice("to")),
       field("Milliseconds", boundInput(given, "lag", { required: true, inputmode: "numeric" })),
     ];
-    const start = () => {
+    const save = (submit) => {
       const [from, to] = [given.from || undefined, given.to || undefined];
-      return this.inject({ verb: "replication_lag", table: name, from, to, lag_ms: Number(given.lag) });
+      const fault = { verb: "replication_lag", table: name, from, to, lag_ms: readNumber("Milliseconds", given.lag) };
+      return submit({ requests: [INJECT] }, (writer) => this.inject(writer, fault));
     };
-    open(`Add replication lag to ${name}`, (close) => form(fields, "Start", start, close));
+    openForm(`Add replication lag to ${name}`, { target: { place: this.place, isEverywhere: true }, fields, verb: "Start", save });
   }
 }
 

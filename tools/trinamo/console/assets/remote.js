@@ -1,8 +1,8 @@
 // What the console shows about another endpoint: the line under the header, the upstream, and the page Differences.
 
 import { count, h, poll, render, table } from "./dom.js";
-import { control } from "./api.js";
-import { attempt } from "./dialogs.js";
+import { view } from "./api.js";
+import { attempt } from "./notices.js";
 
 const REFRESH = 1000;
 const FILE = "trinamo-difference.json";
@@ -43,7 +43,7 @@ export function differencesPage() {
     partial > 0 && h("p.faint", `Not checked for missing items: ${count(partial, "partial read")}.`),
     differences.map(difference),
   ];
-  const refresh = async () => render(element, draw(await control("GET", "differences")));
+  const refresh = async () => render(element, draw(await view("differences")));
   poll(element, REFRESH, refresh, (error) => render(element, h("p.problem", error.message)));
   return element;
 }
@@ -66,7 +66,7 @@ function difference({ id, operation, table: name, count: times, mismatches, file
 }
 
 async function download(id) {
-  const file = await control("GET", "differences", undefined, `file=${id}`);
+  const file = await view("differences", `file=${id}`);
   const href = URL.createObjectURL(new Blob([JSON.stringify(file, null, 2)], { type: "application/json" }));
   h("a", { href, download: FILE }).click();
   URL.revokeObjectURL(href);

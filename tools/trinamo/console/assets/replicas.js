@@ -1,8 +1,8 @@
 // The replicas of a global table, in the table's settings.
 
 import { h, table } from "./dom.js";
-import { session } from "./api.js";
-import { boundInput, confirm, field, form, open } from "./dialogs.js";
+import { confirm, openForm } from "./dialogs.js";
+import { boundInput, field } from "./fields.js";
 import { namespaceParameters } from "./location.js";
 
 const CONSISTENCY = {
@@ -10,11 +10,12 @@ const CONSISTENCY = {
   STRONG: "Multi-Region strong consistency (MRSC).",
 };
 
-// `change(parameters, text)` sends an UpdateTable. `link` leads to these settings.
-export function replicaSettings(description, link, change) {
+// `change(writer, parameters, text)` sends an UpdateTable. `link` leads to these settings.
+export function replicaSettings(place, description, link, change) {
   const { Replicas: listed = [], GlobalTableWitnesses: witnesses = [], MultiRegionConsistency: consistency } = description;
-  const add = h("p.actions", h("button", { onclick: () => addReplica(description, change) }, "Add replica"));
-  const others = listed.filter((each) => each.RegionName !== session.region);
+  const target = { place, table: description.TableName, requests: ["UpdateTable"] };
+  const add = h("p.actions", h("button", { onclick: () => addReplica(target, change) }, "Add replica"));
+  const others = listed.filter((each) => each.RegionName !== place.region);
   if (!others.length && !witnesses.length)
     return [h("h3", "Replicas"), h("p.faint", "None. A replica in another Region makes this a global table."), add];
   const row = (region, role, status, action) =>
@@ -23,12 +24,12 @@ export function replicaSettings(description, link, change) {
     const remove = () =>
       confirm(
         `Delete the replica in ${region}?`,
-        "The table in that Region is deleted.",
+        `The table in ${region} is deleted, with its items. The table in ${place.region} is kept.`,
         "Delete replica",
-        () => change({ ReplicaUpdates: [{ Delete: { RegionName: region } }] }, "The replica is being deleted."),
-        { table: description.TableName },
+        target,
+        (writer) => change(writer, { ReplicaUpdates: [{ Delete: { RegionName: region } }] }, "The replica is being deleted."),
       );
-    const href = `${link}?${new URLSearchParams(namespaceParameters(region))}`;
+    const href = `${link}?${new URLSearchParams(namespaceParameters(place, region))}`;
     const button = h("button", { onclick: remove, "aria-label": `Delete the replica in ${region}` }, "Delete");
     return row(h("a", { href }, region), "Replica", status, button);
   };
@@ -36,7 +37,7 @@ export function replicaSettings(description, link, change) {
     h("h3", "Replicas"),
     h("p", CONSISTENCY[consistency ?? "EVENTUAL"], " ", h("a", { href: "#/regions" }, "See replication and outages")),
     table("table.replicas", ["Region", "Role", "Status", ""], [
-      row(session.region, "This table", description.TableStatus),
+      row(place.region, "This table", description.TableStatus),
       others.map(replica),
       witnesses.map((each) => row(each.RegionName, "Witness", each.WitnessStatus)),
     ]),
@@ -44,9 +45,10 @@ export function replicaSettings(description, link, change) {
   ];
 }
 
-function addReplica({ TableName }, change) {
+function addReplica(target, change) {
   const replica = { RegionName: "" };
   const input = boundInput(replica, "RegionName", { required: true, autofocus: true, placeholder: "eu-west-1" });
-  const add = () => change({ ReplicaUpdates: [{ Create: replica }] }, "The replica is being created.");
-  open(`New replica of ${TableName}`, (close) => form([field("Region", input)], "Add replica", add, close), { table: TableName });
+  const save = (submit) =>
+    submit({}, (writer) => change(writer, { ReplicaUpdates: [{ Create: replica }] }, "The replica is being created."));
+  openForm(`New replica of ${target.table}`, { target, fields: field("Region", input), verb: "Add replica", save });
 }

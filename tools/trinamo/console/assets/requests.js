@@ -1,9 +1,10 @@
 // The page Requests: the last thousand requests of all clients, as they end.
 
 import { count, h, poll, render } from "./dom.js";
-import { control } from "./api.js";
+import { view } from "./api.js";
 import { showCode } from "./code.js";
-import { checkbox, open } from "./dialogs.js";
+import { open } from "./dialogs.js";
+import { checkbox } from "./fields.js";
 import { Grid } from "./grid.js";
 import { showPermissions } from "./permissions.js";
 import { History, latency, milliseconds, throughput } from "./plots.js";
@@ -89,7 +90,7 @@ class RequestsPage {
   }
 
   async #refresh() {
-    const answer = await control("GET", "requests", undefined, `after=${this.last}`);
+    const answer = await view("requests", `after=${this.last}`);
     if (answer.last < this.last) {
       this.last = 0; // the server was started again
       return;
@@ -139,7 +140,7 @@ function outcome({ error, message, notes = [] }) {
 }
 
 async function showRequest(row) {
-  const bodies = row.bodies ? await control("GET", `requests/${row.id}`).catch(() => null) : null; // or dropped meanwhile
+  const bodies = row.bodies ? await view(`requests/${row.id}`).catch(() => null) : null; // or dropped meanwhile
   const units = row.units === null ? "" : ` · ${count(row.units, "capacity unit")}`;
   const body = (title, json) => h("section", h("h3", title), h("pre.code", { tabindex: 0 }, toJson(json)));
   const pair = (name, text) => text && [h("dt", name), h("dd", text)];

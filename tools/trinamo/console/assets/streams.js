@@ -1,12 +1,13 @@
 // The page Streams: the changes of a table as they happen, with the old and the new item side by side, and its triggers.
 
 import { count, h, poll, redirector, render, table } from "./dom.js";
-import { call, control, listTables, session } from "./api.js";
-import { attempt } from "./dialogs.js";
+import { call, listTables, view } from "./api.js";
 import { Grid } from "./grid.js";
 import { readNamespace } from "./namespace.js";
+import { turnOnStream } from "./new_stream.js";
+import { presentPlace, session } from "./session.js";
 import { StreamReader } from "./stream_reader.js";
-import { attributeOf, preview, same, tree, typeOf } from "./values.js";
+import { attributeOf, keyPreview, preview, same, tree, typeOf } from "./values.js";
 
 const REFRESH = 1000;
 const ROWS_MAX = 1000;
@@ -47,6 +48,7 @@ export const streamsPage = (path) => new StreamsPage(path).element;
 class StreamsPage {
   constructor([chosen]) {
     this.chosen = chosen; // the name of a table, or undefined
+    this.place = presentPlace();
     this.reader = null; // while the table has a stream
     this.rows = [];
     this.redirect = redirector();
@@ -72,7 +74,7 @@ class StreamsPage {
     const [tables, { Streams: streams }, { triggers }, { has }] = await Promise.all([
       listTables(),
       call("ListStreams", {}, { background: true }),
-      control("GET", "triggers"),
+      view("triggers"),
       readNamespace(),
     ]);
     const streaming = new Set(streams.map((stream) => stream.TableName));
@@ -112,8 +114,7 @@ class StreamsPage {
   #explanation() {
     if (this.chosen === undefined) return [h("h2", "No tables yet"), h("p", "Create a table on the Tables page.")];
     if (this.reader) return [h("h2", "No changes yet"), h("p", "Each change to an item appears here.")];
-    const StreamSpecification = { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" };
-    const turnOn = () => attempt(() => call("UpdateTable", { TableName: this.chosen, StreamSpecification }));
+    const turnOn = () => turnOnStream({ place: this.place, table: this.chosen });
     return [
       h("h2", `${this.chosen} has no stream`),
       h("p", "A stream keeps every change for 24 hours, with the item's old and new images."),
@@ -124,7 +125,7 @@ class StreamsPage {
 
 function keyText(row) {
   return Object.values(row.dynamodb.Keys)
-    .map((value) => preview(value))
+    .map((value) => keyPreview(value))
     .join(", ");
 }
 

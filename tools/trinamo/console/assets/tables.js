@@ -1,13 +1,14 @@
 // The page Tables: all tables at the left, and the items, the history or the details of one.
 
 import { count, h, poll, redirector, render, size } from "./dom.js";
-import { call, control, listTables, remember, session } from "./api.js";
+import { call, listTables, view } from "./api.js";
 import { Restoring } from "./backups.js";
 import { Details, linkTo } from "./details.js";
 import { History } from "./history.js";
 import { Items } from "./items.js";
 import { readNamespace, tableBehind } from "./namespace.js";
 import { newTable } from "./new_table.js";
+import { goTo, presentPlace, remember, session } from "./session.js";
 
 const REFRESH = 2000;
 const DESCRIBED_MAX = 100; // tables whose number of items is shown
@@ -20,6 +21,7 @@ class TablesPage {
   constructor([chosen, part = "items"]) {
     this.chosen = chosen; // a name, or undefined
     this.part = part;
+    this.place = presentPlace();
     this.names = null; // until they are known
     this.filter = "";
     this.tables = new Map(); // name -> its description
@@ -40,9 +42,9 @@ class TablesPage {
     const showChosen = async () => {
       // Keys with a policy may read a table, but not the status.
       await Promise.all([this.#describe(this.chosen), readNamespace().catch(() => null)]);
-      this.#drawTable();
+      if (this.element.isConnected) this.#drawTable(); // or else the URL is that of another page
     };
-    [this.names] = await Promise.all([listTables(), this.chosen !== undefined && showChosen()]);
+    [this.names] = await Promise.all([listTables(this.place), this.chosen !== undefined && showChosen()]);
     this.#drawList();
     if (this.chosen === undefined) await this.#drawNothing();
     const others = this.names.slice(0, DESCRIBED_MAX).filter((name) => !this.tables.has(name));
@@ -54,7 +56,7 @@ class TablesPage {
 
   async #describe(name) {
     try {
-      this.tables.set(name, (await call("DescribeTable", { TableName: name }, { background: true })).Table);
+      this.tables.set(name, (await call("DescribeTable", { TableName: name }, { place: this.place, background: true })).Table);
     } catch (error) {
       if (error.code !== "ResourceNotFoundException") throw error;
       this.tables.delete(name);
@@ -62,8 +64,8 @@ class TablesPage {
   }
 
   #create() {
-    newTable((name) => {
-      location.hash = linkTo(name);
+    newTable(this.place, (name) => {
+      goTo(this.place, linkTo(name));
       this.refresh();
     });
   }
@@ -90,7 +92,7 @@ class TablesPage {
   #entry(name) {
     const items = this.tables.get(name)?.ItemCount?.toLocaleString("en");
     const link = { href: linkTo(name), title: name, "aria-current": name === this.chosen ? "page" : null };
-    const mark = tableBehind(name) && h("span.tag", "alias");
+    const mark = tableBehind(name, this.place) && h("span.tag", "alias");
     return h("li", { key: name }, h("a", link, h("span.name", name), mark, h("span.faint", items)));
   }
 
@@ -100,14 +102,16 @@ class TablesPage {
       this.shown = null;
       render(
         this.content,
-        h("div.empty", h("h2", `There is no table ${this.chosen}`), h("p", `It was not found in ${session.region}.`)),
+        h("div.empty", h("h2", `There is no table ${this.chosen}`), h("p", `It was not found in ${this.place.region}.`)),
       );
       return;
     }
     const Part = table.RestoreSummary ? Restoring : (PARTS.get(this.part) ?? Items);
-    if (this.shown instanceof Part) this.shown.update(table);
+    // A table that was deleted and created again has other rows, and maybe another key.
+    if (this.shown instanceof Part && this.shownId === table.TableId) this.shown.update(table);
     else {
-      this.shown = Part === Details ? new Details(table, this.refresh) : new Part(table);
+      this.shown = new Part(this.place, table, this.refresh);
+      this.shownId = table.TableId;
       this.content.replaceChildren(h("header.table-head"), this.shown.element);
     }
     const keys = table.KeySchema.map((each) => each.AttributeName).join(", ");
@@ -115,7 +119,7 @@ class TablesPage {
     const { ItemCount: items, TableSizeBytes: bytes } = table;
     const figures = [items !== undefined && count(items, "item"), bytes !== undefined && size(bytes)];
     const summary = [...figures.filter(Boolean), `key ${keys}`].join(" · ");
-    const real = tableBehind(this.chosen);
+    const real = tableBehind(this.chosen, this.place);
     const tab = (part, title) =>
       h("a", { href: linkTo(this.chosen, part), "aria-current": part === this.part ? "page" : null }, title);
     render(
@@ -131,11 +135,12 @@ class TablesPage {
 
   // Goes to the table that was shown last, or explains how to make the first one.
   async #drawNothing() {
+    if (!this.element.isConnected) return;
     if (this.names.length) {
       this.redirect(linkTo(this.names.includes(session.table) ? session.table : this.names[0]));
       return;
     }
-    const regions = new Set((await control("GET", "cluster")).tables.map((table) => table.region));
+    const regions = new Set((await view("cluster")).tables.map((table) => table.region));
     const elsewhere = `There are tables in ${[...regions].join(", ")}. Choose the Region in the header.`;
     render(
       this.content,

@@ -2,8 +2,9 @@
 
 import { count, h, poll, redirector, render } from "./dom.js";
 import { duration } from "./alerts.js";
-import { control, session } from "./api.js";
+import { view } from "./api.js";
 import { readNamespace } from "./namespace.js";
+import { session } from "./session.js";
 import { sortableTable } from "./sorting.js";
 import { capacityPlot, heatMap, number } from "./usage_plots.js";
 
@@ -22,7 +23,7 @@ let span = "5 minutes"; // stays when another table is opened
 async function read(name) {
   const { account } = await readNamespace();
   const query = { account, region: session.region, ...(name && { series: 1, table: name }) };
-  return control("GET", "usage", undefined, new URLSearchParams(query).toString());
+  return view("usage", new URLSearchParams(query).toString());
 }
 
 export function usagePage([name]) {

@@ -41,6 +41,9 @@ export function preview(value, room = PREVIEW_MAX) {
   }
 }
 
+// As `preview`, for the value of a key attribute. The size of a binary value would not tell two items apart.
+export const keyPreview = (value, room) => preview(value?.B === undefined ? value : { S: value.B }, room);
+
 // One line with the whole value. Strings are quoted, so they differ from numbers.
 export function inline(value) {
   const type = typeOf(value);
@@ -155,10 +158,26 @@ export function toPlainText(value, indent = "") {
   }
 }
 
+// As JSON.parse, which would silently keep the last value of a name that an object has twice.
+export function parseJson(written) {
+  const value = JSON.parse(written);
+  const objects = []; // the names of each open one
+  for (const [token, string, colon] of written.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
+    if (token === "{") objects.push(new Set());
+    else if (token === "}") objects.pop();
+    else if (colon) {
+      const name = JSON.parse(string);
+      if (objects.at(-1).has(name)) throw new Error(`The attribute ${string} appears twice. Remove one of them.`);
+      objects.at(-1).add(name);
+    }
+  }
+  return value;
+}
+
 const NUMBER = "\u0000number";
 
 export function fromPlainText(written) {
-  JSON.parse(written); // its error names the place
+  parseJson(written); // its error names the place
   const marked = written.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) =>
     token[0] === '"' ? token : JSON.stringify({ [NUMBER]: token }),
   );
@@ -176,3 +195,9 @@ function fromTree(value) {
 
 export const keyOf = (item, key) =>
   Object.fromEntries(key.map(({ AttributeName: name }) => [name, attributeOf(item, name)]));
+
+// id "a", day 7
+export const keyText = (key) =>
+  Object.entries(key)
+    .map(([name, value]) => `${name} ${inline(value)}`)
+    .join(", ");

@@ -1,0 +1,138 @@
+// The gate: the only code of the console that can write, through DynamoDB's API or under /_trinamo/.
+//
+// 1. A write needs a gesture: the event of a click, a key or a submitted form, while its handler runs. A gesture serves once.
+// 2. The gesture fixes a target. Its writer rejects any other request, and ends with its work.
+// 3. The second click of a double click is no gesture, and neither is the repeat of a held key.
+//
+// A target has these members:
+//
+//     place       from presentPlace(): the credentials, the account and the Region
+//     requests    the operations or control routes, such as ["PutItem"] or ["POST faults"]. Each is sent once, but for batches.
+//     table, statement or backup    what an operation names
+//     keys        the keys of the items that may be written, or ALL_ITEMS
+
+import { sendControl, sendOperation } from "./transport.js";
+import { attributeOf } from "./values.js";
+
+export const ALL_ITEMS = "all items";
+
+const GESTURES = ["click", "keydown", "submit"];
+const BATCH = 25; // DynamoDB: requests in a BatchWriteItem
+const TRIES_MAX = 10;
+const UNCERTAIN = "The change may have been made, so check before you repeat it.";
+const spent = new WeakSet();
+
+// Calls `work(writer)`, and returns its result. Does nothing for a second click, unless each click `counts`.
+export async function write(gesture, target, work, { counts = false } = {}) {
+  const isHandled = gesture instanceof Event && GESTURES.includes(gesture.type) && gesture.eventPhase !== Event.NONE;
+  if (!isHandled || spent.has(gesture)) throw new Error("A write needs a gesture of its own.");
+  spent.add(gesture);
+  if (gesture.detail > 1 && !counts) return undefined;
+  const writer = new Writer(target);
+  try {
+    return await work(writer);
+  } finally {
+    writer.stop();
+  }
+}
+
+class Writer {
+  #target;
+  #unsent;
+  #permitsItem;
+  #stopping = new AbortController();
+
+  constructor({ place, requests, table, statement, backup, keys = [] }) {
+    if (!place || !Object.isFrozen(place)) throw new Error("A write needs a fixed place.");
+    this.#target = { place, table, statement, backup };
+    this.#unsent = new Set(requests);
+    this.#permitsItem = keys === ALL_ITEMS ? () => true : among(keys);
+  }
+
+  // The options for the reads that belong to this work.
+  get reading() {
+    return { place: this.#target.place, signal: this.#stopping.signal };
+  }
+
+  // No further request is sent. A write that is under way still ends, so that its result is known.
+  stop() {
+    this.#stopping.abort(new DOMException("You stopped it.", "AbortError"));
+  }
+
+  async call(operation, parameters) {
+    const { place, table, statement, backup } = this.#target;
+    const { TableName, TargetTableName, RequestItems = {}, Statement, BackupArn } = parameters;
+    const tables = [TableName, TargetTableName, ...Object.keys(RequestItems)].filter((name) => name !== undefined);
+    const batched = Object.values(RequestItems).flat().map((request) => request.PutRequest ?? request.DeleteRequest);
+    const items = [parameters, ...batched].flatMap((request) => request.Item ?? request.Key ?? []);
+    const isOfTarget = tables.every((name) => name === table) && Statement === statement && BackupArn === backup;
+    if (!isOfTarget || !items.every(this.#permitsItem)) throw new Error(`This ${operation} has another target than you chose.`);
+    return this.#send(operation, () => sendOperation(place, operation, parameters));
+  }
+
+  // control("POST faults", { verb: "crash", node: "n1" })
+  async control(route, parameters) {
+    const [method, name] = route.split(" ");
+    const answer = await this.#send(route, () => sendControl(this.#target.place, method, name, parameters));
+    dispatchEvent(new Event("controlled"));
+    return answer;
+  }
+
+  // Writes any number of items: requests as in BatchWriteItem. Unprocessed ones are sent again, a few times.
+  // `advance(number)` is called with the number of items that each batch has written.
+  async writeAll(requests, advance) {
+    const { table } = this.#target;
+    let left = requests;
+    for (let tries = 0; left.length && tries < TRIES_MAX; ) {
+      const batch = left.slice(0, BATCH);
+      const answer = await this.call("BatchWriteItem", { RequestItems: { [table]: batch } });
+      const unprocessed = attributeOf(answer.UnprocessedItems, table) ?? [];
+      advance(batch.length - unprocessed.length);
+      left = [...left.slice(BATCH), ...unprocessed];
+      tries = unprocessed.length === batch.length ? tries + 1 : 0;
+    }
+    if (left.length) throw new Error("The table is not accepting writes.");
+  }
+
+  async #send(request, send) {
+    this.#stopping.signal.throwIfAborted();
+    if (!this.#unsent.has(request)) throw new Error(`You did not ask for this ${request}.`);
+    if (request !== "BatchWriteItem") this.#unsent.delete(request);
+    try {
+      return await send();
+    } catch (error) {
+      const isRejected = error.status >= 400 && error.status < 500;
+      if (isRejected) this.#unsent.add(request); // it has changed nothing
+      else for (const member of ["message", "text"]) error[member] = `${error[member] ?? ""} ${UNCERTAIN}`.trim();
+      throw error;
+    }
+  }
+}
+
+// Returns a test of whether an item has one of these keys.
+function among(keys) {
+  const names = Object.keys(keys[0] ?? {});
+  const textOf = (item) => JSON.stringify(names.map((name) => attributeOf(item, name)));
+  const texts = new Set(keys.map(textOf));
+  return (item) => texts.has(textOf(item));
+}
+
+// A form's `submit` does not say which click or key has caused it, so their repeats must end before it.
+addEventListener(
+  "click",
+  (event) => {
+    const button = event.target.closest?.("button");
+    if (event.detail > 1 && button?.form && button.type === "submit") event.preventDefault();
+  },
+  { capture: true },
+);
+addEventListener(
+  "keydown",
+  (event) => {
+    const addsLines = event.target.localName === "textarea" && !event.ctrlKey && !event.metaKey;
+    if (event.key !== "Enter" || !event.repeat || addsLines) return;
+    event.preventDefault();
+    event.stopPropagation();
+  },
+  { capture: true },
+);
