@@ -97,6 +97,60 @@ def test_a_correct_guard_lets_the_write_through_quietly(guard):
     assert stored() == []
 
 
+def guarded_write(command, shelf, guard):
+    if command == "put":
+        return run_in_process("item", "put", "books", f'{{"id": "a", "shelf": {shelf}}}', "--if", guard)
+    if command == "update":
+        return run_in_process("item", "update", "books", KEY, f"SET x = 1, shelf = {shelf}", "--if", guard)
+    if command == "transact put":
+        return transact({"put": "books", "if": guard, "item": {"id": "a", "shelf": shelf}})
+    return transact({"update": "books", "key": {"id": "a"}, "if": guard, "changes": f"SET shelf = {shelf}"})
+
+
+@pytest.mark.parametrize("command", ["put", "update", "transact put", "transact update"])
+def test_a_write_may_convert_the_string_that_its_guard_names(command):
+    assert guarded_write(command, 1, "shelf <> 4711").status == 1
+    assert guarded_write(command, 4711, "shelf <> 4711 AND owner <> zoe").status == 1
+    assert stored() == [BOOK]
+    converted = guarded_write(command, 4711, "shelf <> 4711")
+    assert (converted.status, stored()[0]["shelf"]) == (0, {"N": "4711"})
+    assert 'shelf has the string "4711"' in converted.stderr
+    assert guarded_write(command, 4711, "shelf <> 4711").status == 1
+    assert guarded_write(command, 5, "shelf <> 5").stderr == ""
+
+
+@pytest.mark.parametrize("guard", ['copies <> "3"', "NOT copies IN ('2', '3')", 'lent <> "true"'])
+def test_a_guard_that_passes_only_because_of_its_quotes_warns(guard):
+    assert run_in_process("item", "update", "books", KEY, "REMOVE x", "--if", 'shelf <> "3"').stderr == ""
+    for result in (
+        transact({"check": "books", "key": {"id": "a"}, "if": guard}),
+        run_in_process("item", "delete", "books", KEY, "--if", guard),
+    ):
+        assert (result.status, result.stderr.count("omit the quotes")) == (0, 1)
+    assert stored() == []
+
+
+def test_json_that_repeats_a_name_warns():
+    action = b'{"check": "books", "key": {"id": "a"}, "if": "copies > 5", "if": "copies > 1"}'
+    for result in (
+        run_in_process("item", "transact", "-", stdin=action),
+        run_in_process("item", "update", "books", KEY, 'SET m = {"n": 1, "n": 2}'),
+        run_in_process("item", "put", "books", '{"id": "b", "n": 1, "n": 2}'),
+        run_in_process("item", "delete", "books", '{"id": "a", "id": "b"}'),
+    ):
+        assert (result.status, result.stderr.count("only the last value")) == (0, 1)
+
+
+def test_an_item_with_one_attribute_in_dynamodb_json_warns():
+    item = {"id": "b", "tags": {"SS": ["new"]}}
+    for result in (
+        run_in_process("item", "put", "books", json.dumps(item)),
+        transact({"put": "books", "item": item}),
+    ):
+        assert (result.status, result.stderr.count("tags is read as a map")) == (0, 1)
+    output_of("item", "put", "books", '{"id": "b", "sizes": {"S": 2}}')
+
+
 def test_an_attribute_that_is_named_like_a_constant_is_still_compared():
     output_of("item", "update", "books", KEY, "SET True = 3")
     output_of("item", "delete", "books", KEY, "--if", "copies = True")
@@ -136,7 +190,7 @@ def test_a_filter_warns_of_a_word_that_no_item_has(command):
 
 @pytest.mark.parametrize(
     "value",
-    ["00501", "-007", "2031-04", "2031-11", "11-2031", "2031-04-09", "867-5309", "if_not_exists(x, 007)"],
+    ["00501", "-00501", "2031-04", "04-2031", "2031-11-09", "867-0309", "if_not_exists(x, 00501)"],
 )
 def test_digits_that_look_like_a_string_are_rejected(value):
     assert "in quotes" in error_of("item", "update", "books", KEY, f"SET x = {value}", status=2)
@@ -146,7 +200,17 @@ def test_digits_that_look_like_a_string_are_rejected(value):
 
 @pytest.mark.parametrize(
     ("value", "number", "warns"),
-    [("09", "9", True), ("12-5", "7", True), ("2031 - 04", "2027", False), ("copies+007", "10", False)],
+    [
+        ("09", "9", True),
+        ("045", "45", True),  # date +%j
+        ("0815", "815", True),  # date +%H%M
+        ("081559", "81559", True),
+        ("12-5", "7", True),
+        ("2000-10", "1990", True),  # $balance-$amount
+        ("300-1500", "-1200", True),
+        ("2031 - 04", "2027", False),
+        ("copies+007", "10", False),
+    ],
 )
 def test_digits_that_a_script_may_mean_as_a_number_are_stored(value, number, warns):
     result = run_in_process("item", "update", "books", KEY, f"SET x = {value}")

@@ -100,15 +100,16 @@ def test_the_name_of_an_array_is_not_taken_for_a_table():
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="needs SIGINT")
-def test_an_interrupted_import_says_how_far_it_came():
+@pytest.mark.parametrize("stop", [signal.SIGINT, signal.SIGTERM])
+def test_an_interrupted_import_says_how_far_it_came(stop):
     lines = (json.dumps({"sku": {"S": f"s{number}"}, "text": {"S": "x" * 50_000}}) for number in range(120))
     words = command("import", "goods", "-")
     with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         process.stdin.write("\n".join(lines))
         process.stdin.flush()  # it stays open, so the import cannot end
         wait_until(lambda: len(output_of("scan", "goods", "--select", "sku")) > 27, "two batches arrive", 60)
-        process.send_signal(signal.SIGINT)
-        assert process.wait(60) == 130
+        process.send_signal(stop)
+        assert process.wait(60) == (130 if stop == signal.SIGINT else -stop)
         stderr = process.stderr.read()
     count = int(stderr.partition("trinamo: interrupted; ")[2].split()[0])
     assert 25 <= count <= len(output_of("scan", "goods", "--select", "sku")) - 2 <= count + 25

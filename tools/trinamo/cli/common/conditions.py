@@ -9,6 +9,9 @@ missing. The text cannot tell this slip from `paid <> due`, so a write needs its
 
 Only a term that a slip makes true gets a second reading: `<>`, and any other term below NOT. The service evaluates
 both readings in the write itself. A filter stays as typed, and `Doubt` helps to warn about it.
+
+A correct script may mean a literal's type, as in `SET n = 5` if `n <> 5`, which converts the string "5". If only such a
+second reading has failed a write, the write is sent again without that reading, and with a warning.
 """
 
 import copy
@@ -44,6 +47,9 @@ _Names: TypeAlias = tuple[str, ...]
 
 _CONSTANTS: Final = ("true", "false", "null")
 _NAME: Final = re.compile(r"[^\W\d][\w -]{0,60}")
+_NUMBER_OR_BOOLEAN: Final = re.compile(
+    r"0|-?[1-9][0-9]{0,30}|-?(0|[1-9][0-9]{0,15})\.[0-9]{0,15}[1-9]|true|false"
+)
 _STRING_FUNCTIONS: Final = ("contains", "begins_with")
 _QUOTING: Final = "put strings in quotes, and attribute names in `backticks`"
 
@@ -64,16 +70,50 @@ class Doubt:
 
 
 @attrs.frozen
+class _OtherType:
+    """A second reading that compares an attribute with the text of a `literal` in another type."""
+
+    path: _Names
+    literal: AttributeValue
+    placeholder: str
+
+
+@attrs.frozen
 class Condition:
     """A condition as it is sent, and the operands that could have been meant otherwise."""
 
     expression: str
     doubts: Sequence[Doubt] = ()
+    other_types: Sequence[_OtherType] = ()
 
     def members(self) -> dict[str, Any]:
         """Return the members of a write. `hint` needs the item that has failed the condition."""
         members = {"ConditionExpression": self.expression}
-        return members | ({FOR_HINTS: "ALL_OLD"} if self.doubts else {})
+        return members | ({FOR_HINTS: "ALL_OLD"} if self.doubts or self.other_types else {})
+
+    def drop_other_types(self, expressions: RequestExpressions, item: Item | None) -> list[str]:
+        """Drop the second readings that match this item, if the literal's type may be meant. Return a warning for each.
+
+        The request shares `expressions.values`, so it can then be sent again.
+        """
+        warnings = []
+        for other in self.other_types:
+            stored = _value_at(item or {}, other.path)
+            if stored is None or stored == other.literal or stored != expressions.values[other.placeholder]:
+                continue
+            name, shown, literal = ".".join(other.path), display_value(stored), display_value(other.literal)
+            if "S" in other.literal:
+                warnings.append(
+                    f"{name} is {shown}, which differs from the string {literal}: to match it, omit the quotes"
+                )
+            elif expressions.assigned.get(other.path) == other.literal:
+                warnings.append(
+                    f"{name} has the string {shown}, which differs from {literal}: to match it, add quotes"
+                )
+            else:
+                continue
+            expressions.values[other.placeholder] = other.literal
+        return warnings
 
     def hint(self, item: Item | None) -> str:
         """Return an addition to the error of a failed condition, if the item suggests that quotes are missing."""
@@ -118,7 +158,7 @@ def _read(expressions: RequestExpressions, text: str, *, guards: bool) -> Condit
     rewritten = readings.of(tree)
     tested = {readings.names(path) for path in _tested_for_existence(tree)}
     doubts = [doubt for doubt in dict.fromkeys(readings.doubts) if doubt.path not in tested - {()}]
-    return Condition(typed if rewritten == tree else print_tree(rewritten), doubts)
+    return Condition(typed if rewritten == tree else print_tree(rewritten), doubts, readings.other_types)
 
 
 @attrs.define
@@ -126,6 +166,7 @@ class _Readings:
     expressions: RequestExpressions
     guards: bool
     doubts: list[Doubt] = attrs.Factory(list)
+    other_types: list[_OtherType] = attrs.Factory(list)
 
     def of(self, tree: ConditionTree, negated: bool = False) -> ConditionTree:
         match tree:
@@ -175,12 +216,21 @@ class _Readings:
             return
         if name is not None and all(isinstance(operand, Value) for operand in rest):
             yield _with_operands(term, [Path((self.expressions.name(name),)), *rest])
+        if is_equality and self.names(subject):
+            readers.append(self.without_quotes)
         for reader in readers:
             values = [reader(operand) for operand in rest]
             if not any(values) or not self.is_valid(term, values):
                 continue
             first = subject if name is None else Path((self.expressions.name(name),))
-            reading: ConditionTree = _with_operands(term, [first, *map(self.replaced, rest, values)])
+            operands = list(map(self.replaced, rest, values))
+            reading: ConditionTree = _with_operands(term, [first, *operands])
+            if is_equality and reader != self.foreign_value:
+                self.other_types += [
+                    _OtherType(self.names(first), self.expressions.values[old.placeholder], new.placeholder)
+                    for old, new in zip(rest, operands, strict=True)
+                    if isinstance(old, Value) and isinstance(new, Value) and old != new
+                ]
             # An order or a substring often holds by chance, so there a stored attribute settles the doubt.
             words = [each for each, value in zip(rest, values, strict=True) if value and self.names(each)]
             if words and not is_equality:
@@ -216,6 +266,13 @@ class _Readings:
     def string(self, operand: Operand) -> AttributeValue | None:
         text = self.unquoted(operand)
         return None if text is None else {"S": text}
+
+    def without_quotes(self, operand: Operand) -> AttributeValue | None:
+        """Return the number or the Boolean that a string spells."""
+        text = self.expressions.values[operand.placeholder].get("S") if isinstance(operand, Value) else None
+        if not isinstance(text, str) or not _NUMBER_OR_BOOLEAN.fullmatch(text):
+            return None
+        return {"BOOL": text == "true"} if text in _CONSTANTS else {"N": text}
 
     def constant(self, term: _Term, operand: Operand) -> AttributeValue | None:
         text = (self.unquoted(operand) or "").lower()

@@ -1,14 +1,15 @@
 """`trinamo item`: get, put, update and delete one item, or write several together."""
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.expressions import CONDITION, FOR_HINTS, UPDATE, InvalidExpression, RequestExpressions
+from trinamo.cli.common.literals import repeated_name_warnings
 from trinamo.cli.common.output import (
     Command,
     is_interactive,
@@ -16,6 +17,7 @@ from trinamo.cli.common.output import (
     print_item_lines,
     print_items,
     tell_terminal,
+    warn,
 )
 from trinamo.cli.common.target import Target, complete_table, target_options
 from trinamo.cli.data.transact import transact
@@ -24,6 +26,8 @@ from trinamo.item_files.values import TYPES, Item, display_item, read_item
 if TYPE_CHECKING:
     from trinamo.cli.common.conditions import Condition
     from trinamo.cli.common.service import Service
+
+T = TypeVar("T")
 
 
 def _dynamodb_json(command: Command) -> Command:
@@ -96,11 +100,12 @@ def put(table: str, item: str, condition: str | None, dynamodb_json: bool, targe
     """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     new_item = _read(item, dynamodb_json)
+    expressions.note_put(new_item)
     guard = _guard(expressions, condition)
     request = {"TableName": table, "Item": new_item, **_members(expressions, guard)}
     service = target.open()
     with expressions.explaining_errors(), _explaining_key(new_item), _explaining_guard(guard):
-        old_item = _overwrite(service, "PutItem", request)
+        old_item = _guarded(guard, expressions, lambda: _overwrite(service, "PutItem", request))
     if old_item:
         removed = ", ".join(sorted(old_item.keys() - new_item.keys())) or "none"
         tell_terminal(f"Replaced an item of {table} {service.place(table)}. Removed attributes: {removed}.")
@@ -133,8 +138,6 @@ def update(
     CHANGES is a DynamoDB update expression (SET, REMOVE, ADD, DELETE) with literal values instead of placeholders. Write a
     set as <<1, 2>>.
     """
-    from trinamo.cli.common.service import ServiceError
-
     expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     key_item = _read(key, dynamodb_json)
     update_expression = parse_expression(expressions, changes, UPDATE)
@@ -146,18 +149,8 @@ def update(
         **_members(expressions, guard),
     }
     service = target.open()
-    try:
-        with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
-            found = _write(service, "UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
-                "Attributes"
-            ]
-    except ServiceError as error:
-        if error.code != "ValidationException" or "forbid_rmw" not in error.message:
-            raise
-        # This write isolation of Alternator returns no item from a write.
-        _write(service, "UpdateItem", request, repeatable=False)
-        read = {"TableName": table, "Key": key_item, "ConsistentRead": True}
-        found = service.call("GetItem", read).get("Item", key_item)
+    with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
+        found = _guarded(guard, expressions, lambda: _update(service, request))
     # The result confirms a write, so scripts do not read it in order to write it back.
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json, warns=False)
 
@@ -181,7 +174,7 @@ def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, tar
     request = {"TableName": table, "Key": key_item, **_members(expressions, guard)}
     service = target.open()
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
-        old_item = _overwrite(service, "DeleteItem", request)
+        old_item = _guarded(guard, expressions, lambda: _overwrite(service, "DeleteItem", request))
     outcome = "Deleted any item" if old_item is None else "Deleted the item" if old_item else "Found no item"
     tell_terminal(f"{outcome} {display_item(key_item)} of {table} {service.place(table)}.")
 
@@ -199,6 +192,40 @@ def _write(service: "Service", operation: str, request: dict[str, Any], *, repea
             raise
     without_hints = {name: value for name, value in request.items() if name != FOR_HINTS}
     return service.call(operation, without_hints, repeatable=repeatable)
+
+
+def _guarded(guard: "Condition | None", expressions: RequestExpressions, send: Callable[[], T]) -> T:
+    """Send a write, and once more if its guard has failed in a reading that only deserves a warning."""
+    from trinamo.cli.common.service import ServiceError
+
+    try:
+        return send()
+    except ServiceError as error:
+        warnings = guard.drop_other_types(expressions, error.item) if guard else []
+        if not warnings:
+            raise
+    for warning in dict.fromkeys(warnings):
+        warn(warning)
+    return send()
+
+
+def _update(service: "Service", request: dict[str, Any]) -> Item:
+    """Update an item, and return the result."""
+    from trinamo.cli.common.service import ServiceError
+
+    try:
+        return dict(
+            _write(service, "UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
+                "Attributes"
+            ]
+        )
+    except ServiceError as error:
+        if error.code != "ValidationException" or "forbid_rmw" not in error.message:
+            raise
+    # This write isolation of Alternator returns no item from a write.
+    _write(service, "UpdateItem", request, repeatable=False)
+    read = {"TableName": request["TableName"], "Key": request["Key"], "ConsistentRead": True}
+    return dict(service.call("GetItem", read).get("Item", request["Key"]))
 
 
 def _overwrite(service: "Service", operation: str, request: dict[str, Any]) -> Item | None:
@@ -223,7 +250,10 @@ def _read(text: str, dynamodb_json: bool, *, may_be_plain: bool = False) -> Item
             key = read_item(given, dynamodb_json=False)
             if all(value.keys() <= {"S", "N"} for value in key.values()):
                 return key
-        return read_item(given, dynamodb_json=dynamodb_json)
+        found = read_item(given, dynamodb_json=dynamodb_json)
+        for warning in repeated_name_warnings(given):
+            warn(warning)
+        return found
     except ValueError as error:
         raise click.UsageError(f"{text[:40]!r} is not an item: {error}") from None
 
