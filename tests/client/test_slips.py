@@ -279,6 +279,60 @@ async def test_a_put_of_an_object_from_a_projection_is_logged(autojump_clock, db
     assert ["did not return" in each and "waterings" in each for each in log()] == [True] * 3
 
 
+async def test_a_field_that_a_put_leaves_out_is_no_sign_of_a_projection(autojump_clock, log):
+    @dataclass
+    class Labeled:
+        id: str
+        bed: str
+        labels: set[str] = field(default_factory=set)
+
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db, connect(cluster) as other:
+        indexes = [Index("beds", {"bed": "S"}, "keys"), Index("whole", {"bed": "S"})]
+        described, unknown = db.table("plants"), other.table("plants")
+        await described.create({"id": "S"}, indexes=indexes)
+        await described.put(Labeled("fern", "north"))
+        [whole] = await unknown.scan(index="whole", into=Labeled).all()
+        await unknown.put(replace(whole, labels={"shade"}))
+        assert log() == []
+        [part] = await described.scan(index="beds", into=Labeled).all()
+        await described.put(part)
+        assert "did not return labels" in log()[0]
+        [older] = await unknown.scan(index="whole", into=PlantWithDefaults).all()
+        await unknown.put(older)
+        assert "call describe()" in log()[0]
+
+
+@dataclass
+class PlantWithDefaults:
+    id: str
+    bed: str
+    pots: int = 0
+
+
+@pytest.mark.parametrize(
+    ("condition", "is_logged"),
+    [
+        (Attr("pots") != "4", True),
+        (Attr("bed") != ["north", "south"], True),
+        (~Attr("stage").is_in(["sould"]), True),
+        (Attr("pots") != 4, False),
+        (Attr("pots") != None, False),  # noqa: E711
+        (Attr("stage") != "sold", False),
+        (Attr("notes.any") != 1, False),
+        (Attr("pots") == "4", False),
+    ],
+)
+async def test_a_guard_that_excludes_a_value_of_another_type_is_logged(
+    autojump_clock, db, table, log, condition, is_logged
+):
+    with contextlib.suppress(ZeroDivisionError):
+        async with db.transaction() as t:
+            t.delete(table.entity(Plant, key={"id": "{id}"}), KEY, condition=condition)
+            t.delete(table, KEY, condition=condition, of=Plant)
+            raise ZeroDivisionError
+    assert ["cannot hold" in each for each in log()] == [True, True] * is_logged
+
+
 async def test_a_copy_that_changes_a_field_outside_the_index_is_logged(autojump_clock, table, log):
     @dataclass
     class Watered:
