@@ -131,6 +131,14 @@ def take(browser: Browser, name: str, seconds: float = 1.0) -> None:
     (FOLDER / f"console-{name}.png").write_bytes(browser.screenshot())
 
 
+def take_question(browser: Browser) -> None:
+    browser.click("Indexes and settings")
+    browser.click("Delete all items")
+    browser.wait_for("Cancel")
+    take(browser, "question")
+    browser.click("Cancel")
+
+
 def take_advice(browser: Browser, server: Server, dynamodb: Any) -> None:
     """Take the picture of a credit that is read and then written without a condition."""
     customers, key = dynamodb.Table("customers"), {"id": "c-104"}
@@ -220,6 +228,7 @@ def main() -> None:
             browser.wait_until("return document.querySelector('.nested')")
             browser.script("document.querySelectorAll('.nested')[2].click()")
             take(browser, "tables")
+            take_question(browser)
             browser.click("Requests")
             take(browser, "requests", LOAD_SECONDS)
             browser.open(f"{server.url}/#/usage/orders")
