@@ -131,3 +131,59 @@ def test_the_question_of_a_reset_names_all_that_it_removes(browser, server, user
         "backups, sandboxes",
     ):
         assert words in user.dialog_text()
+
+
+def test_a_link_leads_out_of_the_chosen_sandbox(browser, server, user):
+    user.create(user.client(HOME, server.change("sandboxes")["id"]), "orders")
+    user.visit()
+    browser.choose("Region", "sandbox")
+    browser.wait_for("No items yet")
+    browser.script("location.hash = arguments[0]", f"#/tables/orders/items?region={HOME}")
+    browser.wait_for(f"orders in {HOME}")
+
+
+def test_the_url_and_the_history_keep_the_chosen_region(browser, user):
+    user.visit()
+    user.switch(ABROAD)
+    browser.wait_for(f"orders in {ABROAD}")
+    assert browser.script("return location.hash").endswith(f"region={ABROAD}")
+    browser.script("history.back()")
+    browser.wait_for(f"orders in {HOME}")
+    browser.click("Indexes and settings")
+    browser.wait_for("Delete table")
+    assert browser.script("return location.hash").endswith(f"details?region={HOME}")
+
+
+def test_the_ttl_of_a_global_table_names_its_replicas(browser, user):
+    user.create(user.clients[HOME], "carts")
+    user.clients[HOME].update_table(TableName="carts", ReplicaUpdates=[{"Create": {"RegionName": ABROAD}}])
+    user.visit("carts", "details")
+    browser.wait_for("Items do not expire")
+    browser.script("document.querySelector('.details-page > div button').click()")
+    assert "TTL" in user.dialog_text()
+    assert f"also reach {ABROAD}" in user.dialog_text()
+
+
+@pytest.mark.parametrize("question", ["Delete table", "Delete all items"])
+def test_a_question_does_not_apply_to_a_new_table_of_the_same_name(browser, user, question):
+    user.visit(part="details")
+    browser.click(question)
+    user.clients[HOME].delete_table(TableName="orders")
+    user.create(user.clients[HOME], "orders")
+    del user.expected[HOME]["orders"]
+    user.restock()
+    browser.click(question)
+    browser.wait_for("Nothing was deleted")
+    user.check()
+
+
+def test_the_editor_does_not_delete_an_item_that_has_changed(browser, user):
+    user.visit()
+    id_ = user.first_id()
+    user.click_row(id_)
+    browser.click("Delete")
+    changed = user.expected[HOME]["orders"][id_] = item(HOME, "orders", id_) | {"n": {"N": "7"}}
+    user.clients[HOME].put_item(TableName="orders", Item=changed)
+    browser.click("Delete")
+    browser.wait_for("Not deleted")
+    user.check()

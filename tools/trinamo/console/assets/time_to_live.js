@@ -11,7 +11,8 @@ const INTERVAL = 2000;
 const EFFECT = "Items whose time has already passed will be deleted.";
 
 // Returns an element that keeps itself current, since a program can change the setting too.
-export function timeToLive({ place, table: TableName }) {
+// `replicas()` returns the other Regions, in which the setting deletes items too.
+export function timeToLive({ place, table: TableName }, replicas) {
   const element = h("div", { own: true, key: "time to live" });
   const target = { place, table: TableName, requests: ["UpdateTimeToLive"] };
   const draw = (...content) => render(element, h("h3", "Time to Live (TTL)"), h("p", content));
@@ -23,7 +24,8 @@ export function timeToLive({ place, table: TableName }) {
     const input = textInput({ value: "expires", required: true, autofocus: true });
     const hint = `The attribute that holds the expiration time, in seconds since the Unix epoch. ${EFFECT}`;
     const save = (submit) => submit({}, (writer) => set(writer, input.value, true));
-    openForm("Time to Live (TTL)", { target, fields: field("Attribute", input, hint), verb: "Turn on", save });
+    const fields = field("Attribute", input, hint);
+    openForm("Time to Live (TTL)", { target: { ...target, replicas: replicas() }, fields, verb: "Turn on", save });
   };
   const read = async () => {
     const answer = await call("DescribeTimeToLive", { TableName }, { place, background: true });
