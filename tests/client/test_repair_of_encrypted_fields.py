@@ -1,4 +1,4 @@
-"""The repair in docs/reference/upgrading.md makes values readable that were encrypted more than once."""
+"""The repair in UPGRADING.md makes values readable that were encrypted more than once."""
 
 import re
 from pathlib import Path
@@ -9,7 +9,7 @@ from client.test_failed_converters import Vault, WrongKey
 from trinamo.client import Converter, connect
 from trinamo.testing import cluster
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/upgrading.md"
+PAGE = Path(__file__).resolve().parents[2] / "UPGRADING.md"
 
 
 class User(pydantic.BaseModel):

@@ -1,4 +1,4 @@
-"""The repairs in docs/reference/upgrading.md correct the items of 0.13.0, and a second run changes nothing."""
+"""The repairs in UPGRADING.md correct the items of 0.13.0, and a second run changes nothing."""
 
 from dataclasses import make_dataclass
 from datetime import UTC, datetime
