@@ -114,19 +114,9 @@ def flags() -> Iterator[str]:
     yield "# Commands and flags"
     yield (
         "[The command line](../server/cli.md) explains how to use them. Each command's `--help` also has examples."
-        " The [benchmarks](../design/benchmarks.md) have their own page."
+        " `trinamo bench --help` lists the benchmarks."
     )
     yield from flag_tables([each for each in all_commands() if not is_benchmark(each)])
-
-
-def benchmarks() -> Iterator[str]:
-    yield "# Benchmark commands"
-    yield (
-        "The commands of `trinamo bench` measure the figures in [Performance](../reference/performance.md)."
-        " `trinamo bench COMMAND --help` shows the flags of a command, and examples."
-    )
-    chosen = [each for each in all_commands() if each.parent.command_path == "trinamo bench"]
-    yield table(("Command", "Purpose"), [(f"`{each.info_name}`", summary(each)) for each in chosen])
 
 
 def summary(context: click.Context) -> str:
@@ -301,7 +291,6 @@ def filled(block: re.Match[str]) -> str:
 
 def pages() -> dict[Path, str]:
     writers = {
-        "design/benchmarks.md": benchmarks,
         "reference/flags.md": flags,
         "reference/rules.md": rules,
         "reference/variables.md": environment,

@@ -1,4 +1,4 @@
-"""Runs the benchmarks of the performance pages, and writes each table between its markers, with the conditions of its run."""
+"""Runs the benchmarks of the performance page, and writes each table between its markers, with the conditions of its run."""
 
 import hashlib
 import json
@@ -19,11 +19,7 @@ from figures.tables import BENCHMARKS, HEADLINES, Benchmark, is_unsupported
 from trinamo.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-PAGES: Final = (
-    ROOT / "docs/reference/performance.md",
-    ROOT / "docs/design/performance.md",
-    ROOT / "README.md",
-)
+PAGES: Final = (ROOT / "docs/reference/performance.md", ROOT / "README.md")
 SOURCE: Final = ("actors", "client", "runtime", "tools/trinamo", "requirements.lock")
 BLOCK: Final = re.compile(r"<!-- figures: (\S+) -->\n.*?<!-- end of figures -->", re.DOTALL)
 
