@@ -2,6 +2,14 @@
 
 The client corrects two rejected writes: a NULL in an index key, and a repeated key. After an unfamiliar message, it needs
 DescribeTable to find these causes. A familiar message saves that request, which a program's policy may not allow.
+
+If DescribeTable fails or changes nothing, the client raises the write's error. Three other places read a message:
+
+    a rejected page token (`results`)             with another wording, the `ValidationError` is not also a `ValueError`
+    a quota in `LimitExceededException`           the client takes it for a rate, retries, and then raises the error
+    a missing table (`errors`)                    only a hint in the traceback differs
+
+`trinamo copy` and `--upstream` decide by an error's code.
 """
 
 import re
