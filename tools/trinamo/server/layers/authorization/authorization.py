@@ -2,6 +2,8 @@
 
 A request is passed on only if everything that it needs is allowed. One whose needs cannot be told is answered here, so that
 no engine can read it in another way.
+
+The layer learns about tables from the catalog. In front of an upstream, it sends DescribeTable and GetResourcePolicy with each request.
 """
 
 from collections.abc import Callable, Sequence
