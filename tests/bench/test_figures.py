@@ -20,9 +20,8 @@ def test_each_benchmark_has_one_block_that_shows_its_command():
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
-@pytest.mark.parametrize("page", run.PAGES[:1], ids=lambda page: page.parent.name)
-def test_the_page_has_no_table_that_the_command_does_not_measure(page):
-    assert "\n|" not in run.BLOCK.sub("", page.read_text())
+def test_the_page_has_no_table_that_the_command_does_not_measure():
+    assert "\n|" not in run.BLOCK.sub("", run.PAGES[0].read_text())
 
 
 @pytest.mark.parametrize("name", BENCHMARKS)
@@ -154,7 +153,8 @@ def test_the_readme_claims_no_lead_that_the_table_does_not_show():
 
 def test_the_readme_quotes_the_rates_of_the_measured_table(tmp_path, monkeypatch):
     reference, readme = (page.read_text(encoding="utf-8") for page in run.PAGES)
-    lines = [line for line in reference.splitlines() if ", 16 connections |" in line]
+    [table] = [block[0] for block in run.BLOCK.finditer(reference) if block[1] == "servers"]
+    lines = [line for line in table.splitlines() if ", 16 connections |" in line]
     rows = []
     for operation, line in zip(("get-flat", "put-new"), lines, strict=True):
         load = {"operation": operation, "connections": 16, "lacks_stream": False}
