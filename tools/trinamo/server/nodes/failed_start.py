@@ -1,4 +1,7 @@
-"""The message of a start that gives up. It says what the start has waited for."""
+"""The message of a start that gives up. It says what the start has waited for.
+
+That is the nodes of the catalog that do not respond, a failed replica of the catalog, or the partitions without a leader.
+"""
 
 from collections.abc import Sequence
 
