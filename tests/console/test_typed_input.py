@@ -115,3 +115,14 @@ def test_a_new_index_proposes_the_type_of_its_attribute(browser, user):
     browser.wait_for("The index is being built")
     types = user.clients[HOME].describe_table(TableName="orders")["Table"]["AttributeDefinitions"]
     assert {"AttributeName": "n", "AttributeType": "N"} in types
+
+
+def test_plain_values_in_dynamodb_json_are_rejected_before_they_are_sent(browser, user):
+    user.visit()
+    browser.click("New item")
+    browser.click("DynamoDB JSON")
+    browser.write("Item", '{"id": "plain"}')
+    browser.click("Create")
+    problem = browser.wait_until("return document.querySelector('dialog .problem')?.innerText")
+    assert problem.startswith("Each value has its type")
+    user.check()
