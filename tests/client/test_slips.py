@@ -299,7 +299,9 @@ async def test_a_field_that_a_put_leaves_out_is_no_sign_of_a_projection(autojump
         assert "did not return labels" in log()[0]
         [older] = await unknown.scan(index="whole", into=PlantWithDefaults).all()
         await unknown.put(older)
-        assert "call describe()" in log()[0]
+        [warning] = log()
+        assert "call describe()" in warning
+        assert "Unless the index projects these attributes, a put can replace" in warning
 
 
 @dataclass

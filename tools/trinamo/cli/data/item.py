@@ -100,7 +100,7 @@ def put(table: str, item: str, condition: str | None, dynamodb_json: bool, targe
     """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     new_item = _read(item, dynamodb_json)
-    expressions.note_put(new_item)
+    expressions.note_put(new_item, is_piped=item == "-")
     guard = _guard(expressions, condition)
     request = {"TableName": table, "Item": new_item, **_members(expressions, guard)}
     service = target.open()
