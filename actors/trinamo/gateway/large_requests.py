@@ -6,6 +6,13 @@ checked at a time, so there is one such thread at most.
 1. Work for `run_in_turn` is pure: it reads and changes nothing but its own request.
 2. No call into C takes long, since no other thread runs during it. So a large JSON text is parsed with a Python function that is
    called for each object, and a large tree is freed in small parts.
+
+A request is rejected as early as possible if it has:
+
+* more than two million values (413);
+* a list of more than 10,000 entries outside of attribute values (30,000 in a legacy filter);
+* a legacy parameter with more than 1,000 attributes;
+* a list or set with more elements than an item can have bytes.
 """
 
 import json

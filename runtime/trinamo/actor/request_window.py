@@ -5,6 +5,8 @@ Heartbeats share the link. Without a bound, they would wait behind all writes th
 1. Large requests wait here, and all other messages pass them. Each lane keeps its order. The lanes take turns, so that a busy
    partition does not hold back the others.
 2. A request that waits here was not sent. So each error that it gets says that it had no effect.
+
+The bound is about 2 MiB, and a request is large if it has over 1 KB. Transactions and single writes take turns, as partitions do.
 """
 
 from collections import deque

@@ -1,4 +1,9 @@
-"""Migrates a data directory: locks it, writes new stores beside the old ones, and exchanges them."""
+"""Migrates a data directory: locks it, writes new stores beside the old ones, and exchanges them.
+
+One rename commits the migration: that of the first new store. Before it, the earlier version can still open and change the
+directory, so an interrupted migration begins again. After it, that version rejects the directory, and the next start finishes the
+exchange.
+"""
 
 import fcntl
 import os
