@@ -378,7 +378,7 @@ def test_terminal_shows_every_confirmed_bug_and_the_best_advice_and_counts_the_r
     report = report_of(findings)
     lines = [each.text for each in report_lines(report.new(), "--html", verbose_flag="-vv")]
     assert sum(": confirmed: " in each for each in lines) == 7
-    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 3, 6]
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 6, 3]
     assert lines[-1] == (
         "Not shown: 5 more pieces of advice (1 stale_reads, 1 short_pages, 1 scan-for-query, 2 race)."
         " To see all advice, use -vv or --html."
