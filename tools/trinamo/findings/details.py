@@ -6,6 +6,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 
 from trinamo.findings.bugs import Group
+from trinamo.findings.closing import closing_notes
 from trinamo.findings.model import Location
 
 _SIMULATE: Final = "To keep this race as a test, run both callers with sim.together under @trinamo.testing.simulate, and assert the outcome."
@@ -27,6 +28,8 @@ def rows_of(bug: Group) -> tuple[list[Row], list[Row]]:
 
 def tree_of(bug: Group) -> dict[str, Any]:
     before, after = rows_of(bug)
+    if notes := list(closing_notes([bug])):
+        after.append(Row("note", notes))
     return {
         "kind": bug.first.kind,
         "confirmed": bug.first.confirmed,

@@ -9,6 +9,7 @@ from xml.etree.ElementTree import Element, tostring
 
 from trinamo.base.text import printable
 from trinamo.findings.bugs import Group
+from trinamo.findings.closing import closing_notes
 from trinamo.findings.details import Row, rows_of
 from trinamo.findings.model import Step
 from trinamo.findings.text import totals
@@ -32,6 +33,7 @@ def html_of(
         *(_element("p.problem", f"Error: {each}") for each in problems),
         _element("ol.index", *(_entry(bug, number) for number, bug in enumerate(bugs, 1))),
         *(_finding(bug, number) for number, bug in enumerate(bugs, 1)),
+        *(_element("p", each) for each in closing_notes(bugs)),
         _element("h2", "What was examined"),
         _element("div.notices", *(_element("div", each) for each in notices)),
     )

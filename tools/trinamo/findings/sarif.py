@@ -7,8 +7,10 @@ from urllib.parse import quote
 
 import attrs
 
+from trinamo.base.text import printable
 from trinamo.findings.baseline import Identity
 from trinamo.findings.bugs import Group
+from trinamo.findings.closing import closing_notes
 from trinamo.findings.model import Finding, Location, Step
 from trinamo.findings.report import Report
 from trinamo.findings.text import lines_of
@@ -67,10 +69,12 @@ def _result(group: Group, fallback: Location) -> Tree:
     identity = Identity.at(group.stack, first.id) if first.lines else Identity.of(first)
     identity = identity._replace(caller="")  # the first caller depends on the order of tests
     _, *other_ids = dict.fromkeys(each.id for each in group.findings)
+    # A viewer shows each result by itself, so each has its own closing notes.
+    details = [*list(lines_of(group.for_file()))[1:], *closing_notes([group])]
     result: Tree = {
         "ruleId": first.id,
         "level": "error" if first.confirmed else "warning",
-        "message": _message("\n".join([f"{first.title}.", *list(lines_of(group.for_file()))[1:]])),
+        "message": _message("\n".join([f"{first.title}.", *map(printable, details)])),
         "locations": list(map(_location, lines)) or [_location(fallback) | table],
         # GitHub shows only the first location, but all related ones.
         "relatedLocations": [

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from trinamo.base.text import printable
 from trinamo.findings.bugs import Group
+from trinamo.findings.closing import closing_notes
 from trinamo.findings.details import Row, named, rows_of, simulation_hint
 from trinamo.findings.model import Step
 
@@ -45,6 +46,14 @@ def lines_of(bug: Group) -> Iterator[str]:
     yield from _details(bug)
 
 
+def closing_lines(bugs: Sequence[Group]) -> Iterator[str]:
+    """Yield what a report on these bugs says once, at its end."""
+    for note in closing_notes(bugs):
+        yield from textwrap.wrap(
+            printable(note), _SHORT_WIDTH, break_long_words=False, break_on_hyphens=False
+        )
+
+
 def report_lines(
     bugs: Sequence[Group], html_flag: str, *, all_advice: bool = False, verbose_flag: str = ""
 ) -> list[Printed]:
@@ -55,11 +64,13 @@ def report_lines(
     confirmed = sum(bug.first.confirmed for bug in bugs)
     bugs = [*bugs[:confirmed], *_in_turns(bugs[confirmed:])]
     shown = len(bugs) if all_advice else confirmed + ADVICE_MAX
-    lines = _fitted(bugs[:shown], html_flag)
+    closing = list(map(Printed, closing_lines(bugs[:shown])))
+    closing = [Printed(""), *closing] if closing else []
+    lines = _fitted(bugs[:shown], html_flag, LINES_MAX - len(closing))
     if rest := bugs[shown:]:
         flags = " or ".join(filter(None, [verbose_flag, html_flag or "the HTML report"]))
         lines += [Printed(""), Printed(f"{_counted_rest(rest)}. To see all advice, use {flags}.")]
-    return lines
+    return [*lines, *closing]
 
 
 def _in_turns(advice: Sequence[Group]) -> Iterator[Group]:
@@ -77,12 +88,12 @@ def _counted_rest(rest: Sequence[Group]) -> str:
     return printable(f"Not shown: {counted(len(rest), 'more piece')} of advice ({kinds})")
 
 
-def _fitted(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
+def _fitted(bugs: Sequence[Group], html_flag: str, room: int) -> list[Printed]:
     index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
-    if len(lines := [*index, *_in_full(bugs)]) <= LINES_MAX:
+    if len(lines := [*index, *_in_full(bugs)]) <= room:
         return lines
     for outcome_lines, with_advice in (2, True), (1, True), (1, False):
-        if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= LINES_MAX:
+        if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= room:
             break
     hint = f"{html_flag} writes all details." if html_flag else "The HTML report has all details."
     if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
@@ -115,6 +126,7 @@ def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
 
 
 def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
+    also_at: dict[str, Group] = {}
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
         # The fixes of one kind can differ, as for a race on a number and a race on a set.
@@ -136,6 +148,10 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
                 earliest = fixed_at.setdefault(bug.first.fix, bug)
                 fix = bug.first.fix if earliest is bug else f"as for {earliest.place}"
                 yield from map(Printed, _cut("    fix:      ", fix, None))
+            for other in bug.other_kinds:
+                earliest = also_at.setdefault(other.fix, bug)
+                fix = other.fix if earliest is bug else f"as for {earliest.place}"
+                yield from map(Printed, _cut("    also:     ", f"[{other.kind}] {fix}", None))
 
 
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:

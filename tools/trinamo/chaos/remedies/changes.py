@@ -1,5 +1,6 @@
 """Says how a write changes the attributes of its item, such as by adding to a number or to a set."""
 
+from collections.abc import Iterable
 from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
@@ -8,7 +9,8 @@ from trinamo.chaos import hints
 from trinamo.chaos.experiments import ExaminedCall
 from trinamo.chaos.pages.fillers import holds_a_time
 from trinamo.chaos.records.arguments import scalars
-from trinamo.chaos.records.runs import Request, Row, Tree
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.runs import ItemId, Request, Row, Run, Tree
 from trinamo.chaos.records.writes import assigned_values
 
 _SETS: Final = ("SS", "NS", "BS")
@@ -17,11 +19,10 @@ _SETS: Final = ("SS", "NS", "BS")
 class Change(Enum):
     ASSIGNMENT = auto()
     """The new value does not depend on the old value."""
-    SUM = auto()
-    ADD_TO_SET = auto()
-    DELETE_FROM_SET = auto()
-    APPEND_TO_LIST = auto()
-    MAP_ENTRY = auto()
+    ACCUMULATION = auto()
+    """Each call adds to a number, or appends to a list."""
+    ELEMENT = auto()
+    """It adds or removes one element or map entry, and a second call changes nothing more."""
     OTHER = auto()
 
 
@@ -60,16 +61,18 @@ def _change(values: Values, arguments: set[str]) -> Change:
         return _of_number(values, arguments)
     if code == "L":
         earlier, later = old.get(code, []), new.get(code, [])
-        # A call that appends only once checks for duplicates, which list_append does not.
-        appends = later[: len(earlier)] == earlier and len(again.get(code, [])) > len(later) > len(earlier)
-        return Change.APPEND_TO_LIST if appends else Change.OTHER
+        if later[: len(earlier)] != earlier or len(later) == len(earlier):
+            return Change.OTHER
+        if len(again.get(code, [])) > len(later):
+            return Change.ACCUMULATION
+        # A call that appends only once checks for duplicates. A condition can do that only for a scalar.
+        is_scalar = len(later) == len(earlier) + 1 and later[-1].keys() <= {"S", "N", "B"}
+        return Change.ELEMENT if again == new and is_scalar else Change.OTHER
     if again != new:
         return Change.OTHER  # the call computes the value from the old one
     if code in _SETS:
         earlier, later = set(old.get(code, ())), set(new.get(code, ()))
-        if earlier < later:
-            return Change.ADD_TO_SET
-        return Change.DELETE_FROM_SET if later < earlier else Change.OTHER
+        return Change.ELEMENT if earlier < later or later < earlier else Change.OTHER
     if code == "M":
         earlier, later = old.get(code, {}), new.get(code, {})
         entries = [key for key in earlier | later if earlier.get(key) != later.get(key)]
@@ -77,7 +80,7 @@ def _change(values: Values, arguments: set[str]) -> Change:
         is_plain = all(
             not earlier.get(key, {}).keys() & {"L", "M", *_SETS} or key not in later for key in entries
         )
-        return Change.MAP_ENTRY if old and new and len(entries) == 1 and is_plain else Change.OTHER
+        return Change.ELEMENT if old and new and len(entries) == 1 and is_plain else Change.OTHER
     # A text that contains the old text, or JSON, may be a collection.
     may_be_collection = code == "S" and (old | new)[code].startswith(("[", "{"))
     may_extend = code == "S" and old and new and old[code] in new[code] and new[code] not in arguments
@@ -87,12 +90,21 @@ def _change(values: Values, arguments: set[str]) -> Change:
 def _of_number(values: Values, arguments: set[str]) -> Change:
     old, new, again = (Decimal(each.get("N", 0)) for each in values)
     if again != new:
-        return Change.SUM if again - new == new - old else Change.OTHER
+        return Change.ACCUMULATION if again - new == new - old else Change.OTHER
     # The second call has left the number alone, because it assigns a value or because it has reached a limit.
-    if str(new) in arguments:
+    if str(new) in arguments or not values.old:
         return Change.ASSIGNMENT
     step = abs(new - old)
-    return Change.SUM if step == 1 or str(step) in arguments else Change.OTHER
+    return Change.ACCUMULATION if step == 1 or str(step) in arguments else Change.OTHER
+
+
+def uses_a_value(usual: Run, id_: ItemId, names: Iterable[str]) -> bool:
+    """Whether the call returns the new value of an attribute, or stores or sends it elsewhere."""
+    new = untyped(usual.last_written.get(id_, {}))
+    others = [untyped(after.item or {}) for other, (_, after) in usual.changes.items() if other != id_]
+    shown = " ".join(scalars([usual.result.value, list(usual.result.messages), others]))
+    values = (new[name] for name in names if name in new)
+    return any(str(len(value) if isinstance(value, list) else value) in shown for value in values)
 
 
 def increments(write: Request) -> list[Decimal]:

@@ -60,6 +60,10 @@ class Writers:
         # A call may write several of the items. Calls are lists, so their duplicates are dropped by identity.
         return list({id(call): call for call in calls}.values())
 
+    def writes(self) -> list[Request]:
+        """Return the successful writes of all kept calls."""
+        return [each for call in self._calls.values() for each in call if each.wrote]
+
     def share_an_item(self, one: Call, other: Call) -> bool:
         return not self._items(one).keys().isdisjoint(self._items(other))
 

@@ -1,0 +1,54 @@
+"""What a report says once, after its findings: the price of the transactions that it advises, and where to find help."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import PurePosixPath
+from typing import Final
+
+from trinamo.findings import fixes
+from trinamo.findings.bugs import Group
+from trinamo.findings.model import Finding
+
+WRITERS_MAX: Final = 10
+
+_PRICE: Final = (
+    "A transaction has a price: while it holds an item, the item's plain writes can fail with"
+    " TransactionConflictException, and must retry that."
+)
+_RETRIES: Final = (
+    "No AWS SDK retries a conflict. Retry conflicts and throttles with jittered backoff for 20 seconds, and a transaction's"
+    " unknown outcome with the same ClientRequestToken. To do so, copy Trinamo's helper"
+)
+_OWN_CLIENT: Final = (
+    "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
+    " db.transaction() do most of a fix for you: see docs/client/guide.md#from-boto3."
+)
+_JAVASCRIPT: Final = frozenset({".js", ".mjs", ".cjs", ".jsx", ".ts", ".mts", ".cts", ".tsx"})
+
+
+def advises_a_transaction(fix: str) -> bool:
+    return fixes.IN_A_TRANSACTION in fix
+
+
+def closing_notes(bugs: Sequence[Group]) -> Iterator[str]:
+    """Yield the paragraphs that end a report. Most reports without a transaction have none."""
+    shown = [each for bug in bugs for each in (bug.first, *bug.other_kinds)]
+    advising = [each for each in shown if advises_a_transaction(each.fix)]
+    if advising:
+        yield _PRICE + _other_writers(advising)
+    retrying = [*advising, *(each for each in shown if fixes.RETRY in each.fix)]
+    if helpers := sorted({_helper(each) for each in retrying if not each.is_own_client}):
+        yield f"{_RETRIES} {' or '.join(helpers)}."
+    if any(each.is_own_client for each in shown):
+        yield _OWN_CLIENT
+
+
+def _other_writers(findings: Iterable[Finding]) -> str:
+    lines = sorted({(line.path, line.line) for each in findings for line in each.plain_writers})
+    names = [f"{path}:{line}" for path, line in lines[:WRITERS_MAX]]
+    more = f" and {len(lines) - WRITERS_MAX:,} more" if len(lines) > WRITERS_MAX else ""
+    return f" The tests show such writes at {', '.join(names)}{more}." if names else ""
+
+
+def _helper(finding: Finding) -> str:
+    is_javascript = any(PurePosixPath(line.path).suffix in _JAVASCRIPT for line in finding.lines[:1])
+    return f"docs/recipes/transact.{'mjs' if is_javascript else 'py'}"
