@@ -4,34 +4,16 @@ A test fills a cache with `expires = 1800000600`. After a stale read, a repeat f
 same outcome, as it would be within one second. A lease that moves by 30 seconds is another outcome.
 """
 
-import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
 
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.runs import Run, items_written
+from trinamo.chaos.records.times import seconds_of
 from trinamo.chaos.records.writes import is_relative
 
 SHIFT_LIMIT_S: Final = 10  # longer than most tests, and no longer than most leases
-
-_UNIX_TIME: Final = re.compile(r"([12]\d{9})((?:\d{3}){0,3})(?:\.(\d+))?")
-"""The seconds, the further digits of a finer unit, and the fraction."""
-_ISO_TIME: Final = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d")
-
-
-def seconds_of(value: object) -> Decimal | None:
-    """Return the Unix time that a number or a text may stand for."""
-    text = str(value)
-    if found := _UNIX_TIME.fullmatch(text):
-        return Decimal(f"{found[1]}.{found[2]}{found[3] or ''}")
-    if _ISO_TIME.match(text):
-        with suppress(ValueError):
-            moment = datetime.fromisoformat(text)
-            return Decimal(str(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()))
-    return None
 
 
 def shifts(old: Sequence[object], new: Sequence[object]) -> list[Decimal]:

@@ -10,13 +10,11 @@ from decimal import Context, Decimal
 from enum import Enum, auto
 from typing import Any, Final
 
+from trinamo.chaos.records.times import ISO_YEAR
+
 Tree = dict[str, Any]
 
 _NUMBERS: Final = Context(prec=38)  # DynamoDB
-_YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
-"""The year of an ISO date."""
-_EPOCH: Final = re.compile(r"\d{10}(?=(\d{3})*(\.\d+)?$)")
-"""The seconds of a Unix time, which may go on with milliseconds or finer parts."""
 _DIGITS: Final = re.compile(r"\d{1,18}$")
 _HEX: Final = re.compile(r"(?<=[0-9a-f]{8})[0-9a-f]{4}$")
 """The last four digits of a hex ID, such as a UUID."""
@@ -65,27 +63,9 @@ def varied(value: Tree, number: int) -> Tree:
     return {code: _varied_text(content, number)} if code == "S" else value
 
 
-def aged(item: Tree, years: int) -> Tree:
-    """Move all times of an item to some years after 2000, since the code may check another attribute than the TTL."""
-    # For each type: the pattern of a time's first digits, and their replacement.
-    # The constants are 2000-01-01 and a year in seconds.
-    pasts = ("N", _EPOCH, str(946_684_800 + years * 31_557_600)), ("S", _YEAR, str(2000 + years))
-    return item | {
-        name: {code: past + value[code][found.end() :]}
-        for name, value in item.items()
-        for code, pattern, past in pasts
-        if (found := pattern.match(value.get(code, "")))
-    }
-
-
-def holds_a_time(item: Tree, name: str) -> bool:
-    """Whether an attribute looks like a time. `aged` changes only such values."""
-    return aged(item, 0).get(name) != aged(item, 1).get(name)
-
-
 def _varied_text(text: str, number: int) -> str:
     """Change a year, the end of a hex ID, or trailing digits, so that code can still parse the text. Else append the number."""
-    for pattern, base, form in (_YEAR, 10, "d"), (_HEX, 16, "x"), (_DIGITS, 10, "d"):
+    for pattern, base, form in (ISO_YEAR, 10, "d"), (_HEX, 16, "x"), (_DIGITS, 10, "d"):
         if found := pattern.search(text):
             changed = format(int(found[0], base) + number, f"0{len(found[0])}{form}")
             return text[: found.start()] + changed + text[found.end() :]

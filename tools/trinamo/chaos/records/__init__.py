@@ -24,6 +24,7 @@ The modules:
     reasons         why a site was not examined, or a run has no verdict
     plans           the faults that a run may meet
     facts           items as plain values
+    times           which values look like times
     writes          what a write's expressions do
     held_locks      the lock items that a test holds while it makes a call
     arguments       reads and edits the arguments of a call

@@ -14,11 +14,12 @@ import attrs
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.pages.fillers import holds_a_time, varied
+from trinamo.chaos.pages.fillers import varied
 from trinamo.chaos.races.locks import Locking, locking_of, may_compare_a_version
 from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.races.soft_deletes import marks_as_deleted
 from trinamo.chaos.records.runs import Request, Run, Tree, items_written, path_of
+from trinamo.chaos.records.times import holds_a_time
 
 ATTRIBUTES_MAX: Final = 3  # that the rival edits in turn; each costs two runs
 NEW_ATTRIBUTE: Final = "another_attribute"

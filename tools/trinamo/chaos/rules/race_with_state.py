@@ -12,11 +12,11 @@ from typing import Final
 from trinamo.access.accesses import Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.pages.fillers import holds_a_time
 from trinamo.chaos.races.locks import Locking, locking_of
 from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.runs import Request, Tree, written
+from trinamo.chaos.records.times import holds_a_time
 from trinamo.chaos.records.writes import assigned_texts, compares_values
 
 TEXTS_MAX: Final = 6  # of one write; each costs a run
@@ -42,7 +42,7 @@ def _other_states(
     replaced = {
         name for part in write.accesses for name in assigned_texts(part) if old.get(name) != new.get(name)
     }
-    # A time is no state. `aged` changes only the values that look like times.
+    # A time is no state.
     times = {name for name in new if holds_a_time(new, name)}
     texts: dict[str, set[str]] = {name: set() for name in sorted(replaced - times)}
     # Collect the texts from the updates of this table in all tests.
