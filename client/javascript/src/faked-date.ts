@@ -1,4 +1,4 @@
-/** Reads the test's date without moving it, and tells whether the test fakes it. */
+/** Reads the test's date without moving it. */
 
 /** A call of a mocked `Date.now` would use up a value that is meant for the code under test. */
 export function testsNow(): number {
@@ -11,10 +11,6 @@ export function testsNow(): number {
   if ("isSinonProxy" in Date.now) return Number(lastCall?.returnValue);
   const isHandwritten = isBuiltIn(Date) && !isBuiltIn(Date.now); // fake timers replace the whole class
   return isHandwritten ? Number.NaN : Date.now();
-}
-
-export function isDateFaked(): boolean {
-  return !isBuiltIn(Date) || !isBuiltIn(Date.now);
 }
 
 /** A proxy also shows native code, but no name. */
