@@ -31,6 +31,7 @@ STREAM = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
 TABLES = [
     table("members", "id", others=("email",), GlobalSecondaryIndexes=[BY_EMAIL]),
     table("books", "id"),
+    table("markers", "id"),
     table("loans", "member", "book", StreamSpecification=STREAM),
 ]
 BOOKS = [{"id": title.lower(), "title": title, "copies": 1} for title in ("Emma", "Ivanhoe", "Ulysses")]
@@ -109,6 +110,8 @@ def test_a_copy_is_lent_once(library: Any) -> None:
 
 
 def test_loans_are_counted(library: Any, dynamodb_cluster: Any) -> None:
+    ttl: Any = {"Enabled": True, "AttributeName": "expires"}
+    books.meta.client.update_time_to_live(TableName="markers", TimeToLiveSpecification=ttl)
     trigger = dynamodb_cluster.trigger("loans", library.count_loans)
     for member in ("ann", "bob"):
         loans.put_item(Item={"member": member, "book": "emma"})

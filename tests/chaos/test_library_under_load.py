@@ -7,7 +7,7 @@ import pytest
 from chaos.load import CALLERS, CALLS, count, under_load
 from chaos.test_manual_under_load import SUPPLY, _imports_from_the_manual, read, with_tables  # noqa: F401
 
-pytestmark = [pytest.mark.slow, with_tables(members="id", books="id", loans="member")]
+pytestmark = [pytest.mark.slow, with_tables(members="id", books="id", loans="member", markers="id")]
 
 
 @pytest.fixture
@@ -59,10 +59,27 @@ def test_each_loan_is_charged_once(library, run):
     assert read("members", id="ann")["fees"] == 10 * CALLS // 2
 
 
+def test_the_examples_for_one_member_work_together(library, run):
+    def call(number):
+        [
+            lambda: library.charge("ann", 10),
+            lambda: library.rename("ann", "Annie"),
+            lambda: library.charge("ann", 10),
+            lambda: library.charge_for_loan("ann", f"loan{number}", 10),
+            lambda: library.charge("ann", 10),
+            lambda: library.move("ann", "Dublin"),
+        ][number % 6]()
+
+    assert run(call) == [None] * CALLS
+    member = read("members", id="ann")
+    assert (member["fees"], member["known_as"], member["city"]) == (10 * CALLS * 4 // 6, "Annie", "Dublin")
+
+
 def test_each_record_is_counted_once(library, run):
     record = {"eventName": "INSERT", "dynamodb": {"Keys": {"book": {"S": "emma"}}}}
     run(lambda number: library.count_loans({"Records": [record | {"eventID": number // 2}]}))
     assert read("books", id="emma")["times_lent"] == CALLS // 2
+    assert library.books.scan()["Count"] == 1
 
 
 def test_each_call_halves_the_fees(library, run):

@@ -9,6 +9,7 @@ from types import ModuleType, SimpleNamespace
 
 import boto3
 import pytest
+from botocore.config import Config
 
 from chaos.load import CALLERS, CALLS, count, under_load
 from project.test_docs import DOCS
@@ -251,3 +252,21 @@ def test_the_helper_gives_up_at_its_deadline_and_retries_no_invalid_action(dynam
     dynamodb_faults.transaction_conflict()
     with pytest.raises(db.exceptions.TransactionCanceledException, match="TransactionConflict"):
         transact(db, actions, seconds=0)
+
+
+@with_tables(members="id")
+@pytest.mark.parametrize("verb", ["lost_answer", "drop_reply"])
+def test_the_helper_outlasts_the_sdk_and_names_the_failed_condition(dynamodb_faults, verb):
+    transact = import_module("transact").transact
+    db = boto3.resource("dynamodb", config=Config(retries={"total_max_attempts": 1})).meta.client
+    add = {"UpdateExpression": "ADD fees :one", "ExpressionAttributeValues": {":one": 1}}
+    marker = {
+        "TableName": "members",
+        "Item": {"id": "marker"},
+        "ConditionExpression": "attribute_not_exists(id)",
+    }
+    actions = [{"Update": {"TableName": "members", "Key": {"id": "ann"}, **add}}, {"Put": marker}]
+    fault = dynamodb_faults.add(verb, operation="TransactWriteItems", count=2)
+    assert transact(db, actions) is True
+    result = transact(db, actions)
+    assert (fault.fired, bool(result), result.failed, read("members", id="ann")["fees"]) == (2, False, [1], 1)

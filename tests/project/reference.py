@@ -62,7 +62,7 @@ ALTERNATIVES = {
         "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller:",
     },
     "lost_answer": {
-        "charge_for_loan": "On a busy item, one UpdateItem avoids conflicts. It stores the ID of each request in a bounded set:",
+        "charge_for_loan": "One UpdateItem is enough for an item that gets few such writes. It stores the ID of each request in a bounded set:",
     },
     "half_done": {
         "register": "Without a transaction, let another attempt continue. If the first write is done, it still makes the later ones:",
@@ -254,7 +254,17 @@ def rules() -> Iterator[str]:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
-    yield "The fixed functions retry their transactions with the helper [`transact`](../recipes/transact.py), which returns False if a condition fails. `db` is a boto3 resource."
+    yield (
+        "While a transaction holds an item, the item's plain writes can fail with `TransactionConflictException`, and must retry it."
+        " So the fixed functions use `transact` and `retry_conflicts` from [transact.py](../recipes/transact.py)"
+        " ([JavaScript](../recipes/transact.mjs), [our client](../client/guide.md#from-boto3)). `db` is a boto3 resource."
+    )
+    yield (
+        "`transact` retries conflicts, throttles and unknown outcomes with one token. If a condition fails, its result is false,"
+        " and `.failed` has the indexes of those actions; in JavaScript, it throws `Rejected`, with the same `failed`."
+        " Both helpers retry for 20 seconds, plus their last request. A Lambda function times out after 3 seconds by default,"
+        " so raise its timeout, or pass fewer `seconds`."
+    )
     for kind, _ in kinds:
         yield from explained(kind)
     yield "## The adviser"

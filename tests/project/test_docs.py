@@ -45,21 +45,9 @@ def test_an_excerpt_is_part_of_its_file() -> None:
     assert [(path, code) for path, code in excerpts if not is_part(code, (DOCS / path).read_text())] == []
 
 
-def test_the_tutorial_shows_the_helper_that_other_pages_link_to() -> None:
-    blocks = BLOCK.finditer((DOCS / "start/tutorial.md").read_text())
-    [shown] = [block["code"] for block in blocks if block["note"] == "file: transact.py"]
-    assert (DOCS / "recipes/transact.py").read_text().endswith(shown)
-
-
-def test_the_fixed_library_has_a_copy_of_that_helper() -> None:
-    """Only the signature differs, by its type annotations."""
+def test_the_fixed_library_has_a_copy_of_the_helper() -> None:
     recipe = (DOCS / "recipes/transact.py").read_text()
-    library = (DOCS / "examples/library_fixed.py").read_text()
-    plain = "def transact(client, actions, seconds=20):"
-    annotated = "def transact(client: Any, actions: list[Any], seconds: float = 20) -> bool:"
-    constants, body = recipe[recipe.index("CONFLICTS =") :].split(plain)
-    assert constants in library
-    assert annotated + body in library
+    assert recipe[recipe.index("BUSY =") :] in (DOCS / "examples/library_fixed.py").read_text()
 
 
 def is_part(code: str, text: str) -> bool:
@@ -187,9 +175,10 @@ STEP = re.compile(
 def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
     """Follow its steps in order, without AWS variables in the environment."""
     steps = list(STEP.finditer((DOCS / "start/tutorial.md").read_text()))
-    assert len(steps) == 7
+    assert len(steps) == 6
     assert steps[-1]["what"] == "no findings"
     assert sum(step["shown"] is not None for step in steps) == 1
+    (tmp_path / "transact.py").write_text((DOCS / "recipes/transact.py").read_text())
     environment = neutral_environment()
     for step in steps:
         if step["kind"] in ("file", "append to"):
