@@ -28,6 +28,7 @@ The modules:
     writes          what a write's expressions do
     held_locks      the lock items that a test holds while it makes a call
     arguments       reads and edits the arguments of a call
+    batches         the stream records or queue messages that a call gets
     nested_values   reads and replaces the parts of an attribute value
 
 Of its sibling packages it may import none.
