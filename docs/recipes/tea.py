@@ -22,7 +22,7 @@ def ordering(id, count):
 
 def order_soon(db, id, count):
     """Return whether the order was placed. Conflicts and throttles are retried."""
-    return transact(db, ordering(id, count))
+    return bool(transact(db, ordering(id, count)))
 
 
 def move(db, count):

@@ -1,4 +1,4 @@
-"""A finding has the `fix:` that fits it. Code that follows it literally gets no further finding, and works under load.
+"""A finding has the `fix:` that fits it. Code that follows it literally gets no further finding, keeps its results, and works under load.
 
 `fixes_project/` has faulty functions, each with a fixed version for every alternative that its fix offers.
 If you change the text of a fix, change those versions too.
@@ -23,35 +23,38 @@ PROJECT = Path(__file__).parent / "fixes_project"
 FIXED = "fixed"
 FITTING = {
     "withdraw": fixes.NUMBER,
-    "spend": fixes.NUMBER_IN_USE,
+    "spend": fixes.OPTIMISTIC_LOCK,
     "double": fixes.OPTIMISTIC_LOCK,
     "tag_and_reward": fixes.OPTIMISTIC_LOCK,
-    "issue_receipt": fixes.RETURN_VALUES,
-    "add_label": fixes.ADD_TO_SET,
-    "remove_label": fixes.DELETE_FROM_SET,
-    "comment": fixes.APPEND_TO_LIST,
-    "rate": fixes.MAP_ENTRY,
-    "retitle": fixes.ONLY_CHANGES,
-    "pin": fixes.STILL_EXISTS,
-    "register": fixes.CREATE,
+    "issue_receipt": fixes.NEW_VALUE,
+    "add_label": fixes.IN_PLACE,
+    "remove_label": fixes.IN_PLACE,
+    "comment": fixes.NUMBER,
+    "rate": fixes.IN_PLACE,
+    "retitle": fixes.IN_PLACE,
+    "pin": fixes.CHECK,
+    "register": fixes.CHECK,
+    "take_lease": fixes.CHECK,
+    "earn": fixes.NUMBER,
+    "attend": fixes.IN_PLACE,
     "redeem": fixes.CHECK,
-    "assign": fixes.CHECK_IN_TRANSACTION,
+    "assign": fixes.OPTIMISTIC_LOCK,
     "tally_under_a_lock": fixes.TAKE_LOCK,
-    "enroll": fixes.LIMITED_COUNT,
+    "enroll": fixes.INDEX_AS_GUARD,
     "book_room": fixes.VERSION_OF_RANGE,
     "award": fixes.NUMBER,
     "set_theme": fixes.READ_CONSISTENTLY,
-    "sign_up": fixes.UNIQUE_VALUE,
-    "invite": fixes.LIMITED_COUNT,
+    "sign_up": fixes.INDEX_AS_GUARD,
+    "invite": fixes.INDEX_AS_GUARD,
     "subscribe": fixes.READ_THE_TABLE,
     "deposit": fixes.APPLY_ONCE,
-    "view": fixes.COUNT,
-    "debit": fixes.CONDITIONAL_ONCE,
-    "admit": fixes.LIMITED_ONCE,
+    "view": fixes.APPLY_ONCE,
+    "debit": fixes.APPLY_ONCE,
+    "admit": fixes.APPLY_ONCE,
     "top_up": fixes.NEW_VALUE,
-    "number_invoice": fixes.SEQUENCE,
-    "draw_ticket": fixes.RETURN_VALUES,
-    "log_hours": fixes.LOCK_IN_TRANSACTION,
+    "number_invoice": fixes.NEW_VALUE,
+    "draw_ticket": fixes.NEW_VALUE,
+    "log_hours": fixes.KEEP_THE_CONDITION,
     "refund": fixes.ONE_TOKEN,
     "run_job": fixes.REQUEST_ID,
     "count_sales": fixes.MARK_THE_RECORD,
@@ -142,9 +145,24 @@ def test_each_case_of_a_kind_has_a_faulty_function():
     assert {fix for cases in CASES.values() for fix in cases.values()} <= set(FITTING.values())
 
 
-def test_a_fix_has_at_most_three_sentences():
+def test_a_fix_has_at_most_four_sentences():
     texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in Rule}
-    assert [text for text in texts | set(FITTING.values()) if text.count(". ") > 2] == []
+    assert [text for text in texts | set(FITTING.values()) if text.count(". ") > 3] == []
+
+
+def test_a_report_names_the_price_of_its_transactions_once(runs):
+    assert runs[0].output.count("A transaction has a price") == 1
+    assert "TransactionConflict" not in runs[1].output
+
+
+def test_each_fixed_function_has_the_results_of_its_faulty_twin(folder):
+    output = pytest_run(folder, "--trinamo", "-v", "-v", "same_results.py", AWS_DEFAULT_REGION="us-east-1")
+    assert re.search(r"(?m)^=+ \d+ passed in ", output), output
+    # The first has no fixed twin, and the second is meant to reject a call that it now accepts.
+    assert FITTING.keys() - set(re.findall(r"\[(\w+)-\w+\] PASSED", output)) == {
+        "tag_and_reward",
+        "create_blog",
+    }
 
 
 def test_eight_callers_can_use_each_fixed_function_at_once(folder, runs):

@@ -1,14 +1,15 @@
 """Findings of one kind can have different fixes. A report never shows the fix of one finding for another."""
 
+from trinamo.findings import fixes
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.report import Report
 from trinamo.findings.sarif import sarif_of
 from trinamo.findings.text import report_lines
 
 
-def report_with(*fixes):
+def report_with(*texts):
     report = Report()
-    for number, fix in enumerate(fixes, 1):
+    for number, fix in enumerate(texts, 1):
         line = Location("app.py", number, f"function{number}", "save()")
         report.add(Finding("race", True, "Lost", "seen", fix, lines=(line,), expected=("1",) * 30))
     return report
@@ -28,5 +29,41 @@ def test_a_short_report_prints_each_fix_once():
     lines = [
         each.text for each in report_lines(report_with(*["Use ADD.", "Use DELETE."] * 7).new(), "--html")
     ]
-    fixes = [line.split(None, 1)[1] for line in lines if line.startswith("    fix:")]
-    assert fixes == ["Use ADD.", "Use DELETE.", *["as for app.py:1", "as for app.py:2"] * 6]
+    printed = [line.split(None, 1)[1] for line in lines if line.startswith("    fix:")]
+    assert printed == ["Use ADD.", "Use DELETE.", *["as for app.py:1", "as for app.py:2"] * 6]
+
+
+def ending(*findings):
+    report = Report()
+    for finding in findings:
+        report.add(finding)
+    return " ".join(each.text for each in report_lines(report.new(), "--html"))
+
+
+def race(path, fix, number=1, **more):
+    return Finding("race", True, "Lost", "seen", fix, lines=(Location(path, number, f"f{number}"),), **more)
+
+
+def test_a_report_ends_once_with_the_price_of_transactions_and_the_helper():
+    writers = (Location("app.py", 40), Location("app.py", 9))
+    text = ending(*(race("app.py", fixes.NUMBER, number, plain_writers=writers) for number in (1, 2)))
+    assert text.count("TransactionConflictException") == text.count("docs/recipes/") == 1
+    assert "such writes at app.py:9, app.py:40." in text
+    assert text.endswith("docs/recipes/transact.py.")
+    assert ending(race("app.ts", fixes.NUMBER)).endswith("docs/recipes/transact.mjs.")
+
+
+def test_a_report_without_a_transaction_says_nothing_of_conflicts():
+    assert "onflict" not in ending(race("app.py", fixes.CHECK))
+
+
+def test_users_of_our_client_get_its_guide_instead_of_the_helper():
+    text = ending(race("app.py", fixes.OPTIMISTIC_LOCK, is_own_client=True))
+    assert "docs/recipes" not in text
+    assert text.endswith("docs/client/guide.md#from-boto3.")
+
+
+def test_a_short_report_has_the_fix_of_a_further_kind():
+    races = [race("app.py", "Use ADD.", number, expected=("1",) * 30) for number in range(1, 15)]
+    grows = Finding("growing_item", False, "Grows", "seen", "Set a limit.", lines=races[0].lines)
+    assert "[growing_item] Set a limit." in ending(*races, grows)

@@ -36,6 +36,12 @@ def load(table, pk):
     return table.get_item(Key=key(pk)).get("Item")
 
 
+def add_markers(table):
+    markers = db.create_table(TableName=f"{table.name}.markers", **SCHEMA)
+    ttl = {"Enabled": True, "AttributeName": "expires"}
+    db.meta.client.update_time_to_live(TableName=markers.name, TimeToLiveSpecification=ttl)
+
+
 @pytest.fixture
 def table(dynamodb_url, request):
     """Chaos learns from all requests for a table, so each test has its own."""
@@ -81,6 +87,26 @@ def test_pin(table, function):
 def test_register(table, function):
     function(table, "shop", "ann")
     assert load(table, "shop")["owner"] == "ann"
+
+
+@fixes("race", races.take_lease, races.take_lease_if_free)
+def test_take_lease(table, function):
+    function(table, "job", "ann")
+    assert load(table, "job")["owner"] == "ann"
+
+
+@fixes("race", races.earn, races.earn_with_a_lock)
+def test_earn(table, function):
+    table.put_item(Item=key("ann") | {"points": 100})
+    function(table, "ann", 30)
+    assert load(table, "ann")["points"] == 130
+
+
+@fixes("race", races.attend, races.attend_in_place)
+def test_attend(table, function):
+    table.put_item(Item=key("party") | {"guests": ["bob"]})
+    function(table, "party", "ann")
+    assert load(table, "party")["guests"] == ["bob", "ann"]
 
 
 @fixes("race", races.redeem, races.redeem_with_a_request_id)
@@ -230,7 +256,7 @@ def test_accept_offer(table, function):
     assert load(table, "offer")["buyer"] == "ann"
 
 
-@fixes("lost_answer", retries.deposit, retries.deposit_in_a_transaction)
+@fixes("lost_answer", retries.deposit, retries.deposit_in_a_transaction, retries.deposit_with_an_id)
 def test_deposit(table, function):
     function(table, "ann", 30)
     assert load(table, "ann")["balance"] == 30
@@ -294,6 +320,7 @@ def test_run_job(table, function):
 
 @fixes("duplicate_records", retries.count_sales, retries.count_sales_with_markers)
 def test_count_sales(table, function, dynamodb_cluster):
+    add_markers(table)
     table.update(StreamSpecification=STREAM)
     trigger = dynamodb_cluster.trigger(table.name, lambda event: function(table, event))
     for sale in "first", "second":

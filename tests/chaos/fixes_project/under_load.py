@@ -5,7 +5,7 @@ import itertools
 import pytest
 from app import failures, items, races, retries, stale_data
 from app.common import Refused, key, under
-from checks import SCHEMA, db, load
+from checks import SCHEMA, add_markers, db, load
 from load import CALLERS, CALLS, count, under_load
 
 pytestmark = pytest.mark.dynamodb(transaction_conflicts=True)
@@ -62,10 +62,13 @@ def test_all_money_is_paid_out_once(table, run):
     assert load(table, "ann")["balance"] == 0
 
 
-@each_of(retries.deposit_in_a_transaction, stale_data.award_in_an_expression)
-def test_each_amount_is_added_once(table, run):
+@each_of(retries.deposit_in_a_transaction, retries.deposit_with_an_id, stale_data.award_in_an_expression)
+def test_each_amount_is_added_once(table, run, function):
     table.put_item(Item=key("ann") | {"balance": 0, "score": 0})
-    run(lambda _: ("ann", 10))
+    run(
+        lambda _: ("ann", 10),
+        "UpdateItem" if function is retries.deposit_with_an_id else "TransactWriteItems",
+    )
     item = load(table, "ann")
     assert item["balance"] + item["score"] == 10 * CALLS
 
@@ -178,7 +181,8 @@ def test_an_edit_keeps_the_edits_of_other_attributes(table, dynamodb_faults, fun
         return function(table, "post", "News") if number % 2 else races.add_one_label(table, "post", number)
 
     under_load(dynamodb_faults, edit, operation="UpdateItem")
-    assert load(table, "post") == key("post") | {"title": "News", "labels": set(range(0, CALLS, 2))}
+    post = load(table, "post")
+    assert (post["title"], post["labels"]) == ("News", set(range(0, CALLS, 2)))
 
 
 @each_of(races.pin_if_it_exists)
@@ -191,7 +195,7 @@ def test_a_deleted_item_stays_deleted(table, dynamodb_faults, function):
         return (races.discard if discards else function)(table, name_in_round(number))
 
     under_load(dynamodb_faults, pin_or_discard, operation="UpdateItem", rejections=Refused)
-    assert table.scan()["Items"] == [key(name_in_round(0)) | {"pinned": True}]
+    assert [(item["pk"], item["pinned"]) for item in table.scan()["Items"]] == [(name_in_round(0), True)]
 
 
 @each_of(races.register_with_a_request_id, retries.found_team_in_a_transaction)
@@ -210,6 +214,67 @@ def test_one_caller_gets_the_status_201(table, run, function):
     winners = [number for number, outcome in enumerate(outcomes) if outcome["statusCode"] == 201]
     for name, user in one_winner_per_round(winners).items():
         assert load(table, name)["owner"] == user
+
+
+@each_of(races.take_lease_if_free)
+def test_one_caller_takes_over_an_expired_lease(table, run):
+    for number in range(0, CALLS, CALLERS):
+        table.put_item(Item=key(name_in_round(number)) | {"owner": "crashed", "ends": 1})
+    winners = one_winner_per_round(accepted(run(name_and_user, "PutItem", verbs=FOR_ONE_WRITE)))
+    assert winners == {name: load(table, name)["owner"] for name in winners}
+
+
+@each_of(races.earn_with_a_lock)
+def test_points_add_up_to_the_cap(table, run):
+    table.put_item(Item=key("ann") | {"points": 1005 - 10 * CALLS})
+    run(lambda _: ("ann", 10))
+    assert load(table, "ann")["points"] == 1000
+
+
+@each_of(races.attend_in_place)
+def test_a_guest_who_asks_twice_is_listed_once(table, run):
+    table.put_item(Item=key("party") | {"guests": []})
+    run(lambda number: ("party", number // 2), "UpdateItem")
+    assert sorted(load(table, "party")["guests"]) == list(range(CALLS // 2))
+
+
+def test_the_fixed_functions_of_one_item_work_together(table, dynamodb_faults):
+    """The transactions hold the item, so the plain writes meet conflicts. One of those has never had a finding."""
+    numbers = {"balance": 1000, "score": 0, "visits": 0, "likes": 0, "points": 0}
+    collections = {"labels": {"old", "kept"}, "remarks": [], "ratings": {}, "guests": []}
+    table.put_item(Item=key("ann") | numbers | collections)
+    calls = [
+        (races.withdraw_in_an_expression, 1),
+        (stale_data.set_theme_and_return_values, "dark"),
+        (races.spend_in_a_loop, 2),
+        (races.add_one_label, "new"),
+        (retries.debit_in_a_transaction, 4),
+        (races.remove_one_label, "old"),
+        (retries.deposit_in_a_transaction, 8),
+        (retries.deposit_with_an_id, 16),
+        (retries.top_up_from_a_read, 32),
+        (races.rate_with_one_key, "bob", 5),
+        (stale_data.award_in_an_expression, 1),
+        (races.retitle_in_place, "News"),
+        (retries.view_in_a_transaction,),
+        (races.pin_if_it_exists,),
+        (races.comment_with_list_append, "Nice"),
+        (races.attend_in_place, "bob"),
+        (races.earn_with_a_lock, 1),
+        (failures.like_with_retries,),
+        (retries.refund_with_one_token, 64),
+        (stale_data.set_theme_and_return_values, "dark"),
+    ]
+
+    def call(number):
+        function, *arguments = calls[number % len(calls)]
+        function(table, "ann", *arguments)
+
+    under_load(dynamodb_faults, call, rounds=2 * len(calls) // CALLERS)
+    item = load(table, "ann")
+    assert [item[name] for name in numbers] == [1000 + 2 * (120 - 7), 2, 2, 2, 2]
+    assert [item[name] for name in collections] == [{"kept", "new"}, ["Nice"] * 2, {"bob": 5}, ["bob"]]
+    assert (item["theme"], item["title"], item["pinned"]) == ("dark", "News", True)
 
 
 @each_of(races.redeem_with_a_request_id)
@@ -285,6 +350,7 @@ def delivered_twice(number):
 
 @each_of(retries.count_sales_with_markers)
 def test_each_record_is_counted_once(table, run):
+    add_markers(table)
     run(delivered_twice)
     assert load(table, "totals")["sales"] == CALLS // 2
 

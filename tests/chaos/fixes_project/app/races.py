@@ -1,5 +1,6 @@
 """Writes that depend on a read."""
 
+import time
 from contextlib import suppress
 
 from app.common import (
@@ -17,7 +18,27 @@ from app.common import (
     under,
     update,
 )
-from transact import transact
+from transact import retry_conflicts, transact
+
+
+def _update_once(table, pk, check, expression, condition, names=None, **values):
+    """Send an update with a request ID, and start over until it succeeds or `check` rejects the item."""
+    request_id = new_id()
+    with_id = "SET request_id = :id" + (
+        f", {expression[4:]}" if expression[:3] == "SET" else f" {expression}"
+    )
+    request = change(pk, with_id, condition, id=request_id, **values)
+    request |= {"ExpressionAttributeNames": names} if names else {}
+    for _ in attempts():
+        with suppress(errors.ConditionalCheckFailedException):
+            retry_conflicts(lambda: table.update_item(**request))
+            return
+        item = table.get_item(**consistent(pk)).get("Item")
+        if item and item.get("request_id") == request_id:
+            return
+        if not check(item):
+            raise Refused
+    raise TimeoutError
 
 
 def withdraw(table, account, cents):
@@ -68,17 +89,46 @@ def double_with_a_version(table, account):
     raise TimeoutError
 
 
+def _has_room(entries, entry):
+    return entry in entries or len(entries) < 20
+
+
 def add_label(table, photo, label):
     labels = table.get_item(**consistent(photo))["Item"]["labels"]
+    if not _has_room(labels, label):
+        raise Refused
     table.update_item(**change(photo, "SET labels = :labels", labels=labels | {label}))
 
 
 def add_one_label(table, photo, label):
+    def check(item):
+        return _has_room(item["labels"], label)
+
     has_room = "attribute_not_exists(labels) OR contains(labels, :label) OR size(labels) < :most"
+    _update_once(table, photo, check, "ADD labels :new", has_room, new={label}, label=label, most=20)
+
+
+def attend(table, party, guest):
+    guests = table.get_item(**consistent(party))["Item"]["guests"]
+    if not _has_room(guests, guest):
+        raise Refused
+    if guest not in guests:
+        table.update_item(**change(party, "SET guests = :guests", guests=[*guests, guest]))
+
+
+def attend_in_place(table, party, guest):
+    def check(item):
+        return guest not in item["guests"] and len(item["guests"]) < 20
+
+    append, is_new = (
+        "SET guests = list_append(guests, :new)",
+        "NOT contains(guests, :guest) AND size(guests) < :most",
+    )
     try:
-        table.update_item(**change(photo, "ADD labels :new", has_room, new={label}, label=label, most=20))
-    except errors.ConditionalCheckFailedException:
-        raise Refused from None
+        _update_once(table, party, check, append, is_new, new=[guest], guest=guest, most=20)
+    except Refused:
+        if guest not in table.get_item(**consistent(party))["Item"]["guests"]:
+            raise
 
 
 def remove_label(table, photo, label):
@@ -87,25 +137,30 @@ def remove_label(table, photo, label):
 
 
 def remove_one_label(table, photo, label):
-    table.update_item(**change(photo, "DELETE labels :old", old={label}))
+    retry_conflicts(lambda: table.update_item(**change(photo, "DELETE labels :old", old={label})))
 
 
 def rate(table, film, user, stars):
     ratings = table.get_item(**consistent(film))["Item"]["ratings"]
+    if not _has_room(ratings, user):
+        raise Refused
     table.update_item(**change(film, "SET ratings = :ratings", ratings=ratings | {user: stars}))
 
 
 def rate_with_one_key(table, film, user, stars):
+    def check(item):
+        return _has_room(item["ratings"], user)
+
     has_room = "attribute_exists(ratings.#user) OR size(ratings) < :most"
-    request = change(film, "SET ratings.#user = :stars", has_room, stars=stars, most=20)
-    try:
-        table.update_item(**request, ExpressionAttributeNames={"#user": user})
-    except errors.ConditionalCheckFailedException:
-        raise Refused from None
+    _update_once(
+        table, film, check, "SET ratings.#user = :stars", has_room, {"#user": user}, stars=stars, most=20
+    )
 
 
 def comment(table, post, text):
     remarks = table.get_item(**consistent(post))["Item"]["remarks"]
+    if len(remarks) >= 20:
+        raise Refused
     table.update_item(**change(post, "SET remarks = :remarks", remarks=[*remarks, text]))
 
 
@@ -121,10 +176,7 @@ def retitle(table, post, title):
 
 
 def retitle_in_place(table, post, title):
-    try:
-        table.update_item(**change(post, "SET title = :title", "attribute_exists(pk)", title=title))
-    except errors.ConditionalCheckFailedException:
-        raise Refused from None
+    _update_once(table, post, bool, "SET title = :title", "attribute_exists(pk)", title=title)
 
 
 def pin(table, note):
@@ -134,10 +186,7 @@ def pin(table, note):
 
 
 def pin_if_it_exists(table, note):
-    try:
-        table.update_item(**change(note, "SET pinned = :yes", "attribute_exists(pk)", yes=True))
-    except errors.ConditionalCheckFailedException:
-        raise Refused from None
+    _update_once(table, note, bool, "SET pinned = :yes", "attribute_exists(pk)", yes=True)
 
 
 def discard(table, note):
@@ -157,6 +206,51 @@ def register_with_a_request_id(table, name, owner):
     except errors.ConditionalCheckFailedException:
         if table.get_item(**consistent(name)).get("Item", {}).get("request_id") != request_id:
             raise Refused from None
+
+
+def take_lease(table, name, owner):
+    lease = table.get_item(**consistent(name)).get("Item")
+    if lease and lease["ends"] > time.time():
+        raise Refused
+    table.put_item(Item=key(name) | {"owner": owner, "ends": int(time.time()) + 3600})
+
+
+def take_lease_if_free(table, name, owner):
+    request_id = new_id()
+    for _ in attempts():
+        now = int(time.time())
+        with suppress(errors.ConditionalCheckFailedException):
+            table.put_item(
+                Item=key(name) | {"owner": owner, "ends": now + 3600, "request_id": request_id},
+                ConditionExpression="attribute_not_exists(pk) OR ends <= :now",
+                ExpressionAttributeValues={":now": now},
+            )
+            return
+        lease = table.get_item(**consistent(name)).get("Item")
+        if lease and lease.get("request_id") == request_id:
+            return
+        if lease and lease["ends"] > time.time():
+            raise Refused
+    raise TimeoutError
+
+
+def earn(table, account, points):
+    """No test reaches the cap, so the requests are those of a plain sum."""
+    total = table.get_item(**consistent(account))["Item"]["points"] + points
+    if total > 1000:
+        total = 1000
+    table.update_item(**change(account, "SET points = :total", total=total))
+
+
+def earn_with_a_lock(table, account, points):
+    for _ in attempts():
+        seen = table.get_item(**consistent(account))["Item"]["points"]
+        total = min(seen + points, 1000)
+        if transact(
+            db, [update(table, account, "SET points = :total", "points = :seen", total=total, seen=seen)]
+        ):
+            return
+    raise TimeoutError
 
 
 def redeem(table, coupon, user):
@@ -186,7 +280,7 @@ def assign(table, ticket, agent):
 
 def assign_if_free(table, ticket, agent):
     claim = update(table, ticket, "SET assignee = :agent", "attribute_not_exists(assignee)", agent=agent)
-    return transact(db, [claim, put(table, key(agent, ticket))])
+    return bool(transact(db, [claim, put(table, key(agent, ticket))]))
 
 
 def enroll(table, course, student):
@@ -199,8 +293,11 @@ def enroll(table, course, student):
 def enroll_with_a_count(table, course, student):
     has_room = "attribute_not_exists(taken) OR taken < :most"
     count = update(table, f"count#{course}", "ADD taken :one", has_room, one=1, most=3)
-    if not transact(db, [count, put(table, key(course, student))]):
+    result = transact(db, [count, put(table, key(course, student), **IF_NEW)])
+    if not result and result.failed != [1]:
         raise Refused
+    if not result:
+        retry_conflicts(lambda: table.put_item(Item=key(course, student)))
 
 
 def _overlaps(pages, start, end):

@@ -1,5 +1,6 @@
 """Writes that are repeated, or that stop halfway."""
 
+import time
 from contextlib import suppress
 
 from app.common import (
@@ -19,7 +20,7 @@ from app.common import (
     without_retries,
 )
 from botocore.exceptions import ClientError, HTTPClientError
-from transact import transact
+from transact import retry_conflicts, transact
 
 
 def deposit(table, account, cents):
@@ -28,6 +29,25 @@ def deposit(table, account, cents):
 
 def deposit_in_a_transaction(table, account, cents):
     transact(db, [update(table, account, "ADD balance :cents", cents=cents)])
+
+
+def deposit_with_an_id(table, account, cents):
+    request_id = new_id()
+    is_new = "attribute_not_exists(ids) OR (NOT contains(ids, :id) AND size(ids) < :most)"
+    request = change(
+        account,
+        "ADD balance :cents, ids :ids",
+        is_new,
+        cents=cents,
+        ids={request_id},
+        id=request_id,
+        most=100,
+    )
+    try:
+        retry_conflicts(lambda: table.update_item(**request))
+    except errors.ConditionalCheckFailedException:
+        if request_id not in table.get_item(**consistent(account))["Item"]["ids"]:
+            raise
 
 
 def view(table, page):
@@ -179,7 +199,9 @@ def count_sales(table, event):
 
 def count_sales_with_markers(table, event):
     for event_id in _sales(event):
-        transact(db, [put(table, key(event_id), **IF_NEW), update(table, "totals", "ADD sales :one", one=1)])
+        marker = key(f"count_sales#{event_id}") | {"expires": int(time.time()) + 2 * 86_400}
+        mark = {"Put": {"TableName": f"{table.name}.markers", "Item": marker, **IF_NEW}}
+        transact(db, [mark, update(table, "totals", "ADD sales :one", one=1)])
 
 
 def audit_sales(table, event):

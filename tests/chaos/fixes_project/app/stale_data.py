@@ -13,7 +13,7 @@ from app.common import (
     update,
     with_email,
 )
-from transact import transact
+from transact import retry_conflicts, transact
 
 
 def set_theme(table, user, theme):
@@ -27,8 +27,10 @@ def set_theme_and_read_consistently(table, user, theme):
 
 
 def set_theme_and_return_values(table, user, theme):
-    response = table.update_item(**change(user, "SET theme = :theme", theme=theme), ReturnValues="ALL_NEW")
-    return response["Attributes"]["theme"]
+    request = change(user, "SET theme = :theme", theme=theme)
+    return retry_conflicts(lambda: table.update_item(**request, ReturnValues="ALL_NEW"))["Attributes"][
+        "theme"
+    ]
 
 
 def award(table, player, bonus):
@@ -61,8 +63,12 @@ def invite(table, invitation, email):
 
 def invite_with_a_counter(table, invitation, email):
     count = update(table, email, "ADD sent :one", "attribute_not_exists(sent) OR sent < :most", one=1, most=2)
-    if not transact(db, [count, put(table, key(invitation) | {"email": email})]):
+    item = key(invitation) | {"email": email}
+    result = transact(db, [count, put(table, item, **IF_NEW)])
+    if not result and result.failed != [1]:
         raise Refused
+    if not result:
+        retry_conflicts(lambda: table.put_item(Item=item))
 
 
 def subscribe(table, user, email):
