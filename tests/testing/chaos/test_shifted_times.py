@@ -230,8 +230,10 @@ def test_beat():
 def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_path, step):
     write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": TESTS})
     stale = run(tmp_path, "--dynamodb-chaos-only=stale_reads,lost_answer", STEP=step)
-    bugs = ["test_record", "test_renew", "test_extend", "test_count_visit"]
-    assert levels(stale) == dict.fromkeys(bugs, True), stale.output
+    bugs = dict.fromkeys(["test_record", "test_renew", "test_extend"], True)
+    # A heartbeat and a count of visits send the same requests.
+    beats = [name for name in stale.tests if name.startswith("test_beat")]
+    assert levels(stale) == bugs | dict.fromkeys([*beats, "test_count_visit"], False), stale.output
     [renewal] = stale.of("test_renew")
     assert "a write that its check should have prevented" in renewal.text
     races = run(tmp_path, "--dynamodb-chaos-only=race", "-k", "upsert or slide or newest or bytes", STEP=step)
@@ -258,8 +260,8 @@ def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_
 def test_a_heartbeat_may_retry_after_the_test_has_stepped_the_clock(tmp_path, clock):
     write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": STEPPED_TESTS.format(clock=clock)})
     result = run(tmp_path, "--dynamodb-chaos-only=lost_answer", STEP="0")
-    assert levels(result) == {}, result.output
-    assert "no findings" in result.output
+    assert levels(result) == {"test_beat": False}, result.output
+    assert not result.failed
 
 
 def test_ending_a_lease_that_was_just_prolonged_is_a_race(tmp_path):
