@@ -55,7 +55,7 @@ SUITE = """
 import copy
 from contextlib import suppress
 from functools import partial
-import boto3, pytest, trio
+import boto3, pytest, trio, trio.testing
 import app, tables
 
 pytestmark = pytest.mark.dynamodb(tables=[tables.table("polls")])
@@ -80,10 +80,13 @@ def test_{name}(table):
 
 @pytest.fixture(scope="module")
 def polls(tmp_path_factory):
-    # Chaos examines a coroutine of Trio by running its whole test again.
+    # Chaos examines a coroutine under a clock of the test by running its whole test again.
     app = CORRECT.replace("def NAME", "async def rerun")
     suite = SUITE + TEST.format(
-        name="rerun", body=FRAGILE["reads_item"], call="trio.run(app.rerun, table)", wraps_put=False
+        name="rerun",
+        body=FRAGILE["reads_item"],
+        call="trio.run(app.rerun, table, clock=trio.testing.MockClock())",
+        wraps_put=False,
     )
     for wrappers, function in (SPIES, MISSES_ITS_WRITE), (EDITORS, LOSES_A_VOTE), (FRAGILE, CORRECT):
         for name, body in wrappers.items():

@@ -8,6 +8,7 @@ loop that this module starts.
 import queue
 import threading
 from collections.abc import Awaitable, Callable, Collection, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from types import FrameType
@@ -30,7 +31,6 @@ from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.endings import Endings
 from trinamo.testing.chaos.calls.invocations import (
     ASGI_ENTRY,
-    LAZY_ARGUMENT,
     Invocation,
     Tracer,
     responds_to_asgi_client,
@@ -159,9 +159,7 @@ class MockRepeats:
             services.restore()
             return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
 
-        # A thread that runs Trio cannot make the blocking call into the engine's loop.
-        if trio.lowlevel.in_trio_run() or invocation.has_lazy_argument:
-            reason = LAZY_ARGUMENT if invocation.has_lazy_argument else Reason.ENTRY
+        if reason := invocation.obstacle:
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), reason)
             return
         if responds_to_asgi_client(frame, self._calls.sources):
@@ -196,7 +194,16 @@ def _event_loop() -> Iterator[Callable[..., Any]]:
 
     threading.Thread(target=trio.run, args=[serve], name="trinamo-mocks", daemon=True).start()
     token = tokens.get()
+
+    def wait(work: Callable[..., Awaitable[Any]], *arguments: Any) -> Any:
+        block = partial(trio.from_thread.run, work, *arguments, trio_token=token)
+        if not trio.lowlevel.in_trio_run():
+            return block()
+        # Trio refuses to block its own thread. The engine does not need this loop, so a helper thread may do so.
+        with ThreadPoolExecutor(1) as pool:
+            return pool.submit(block).result()
+
     try:
-        yield partial(trio.from_thread.run, trio_token=token)
+        yield wait
     finally:
         token.run_sync_soon(done.set)

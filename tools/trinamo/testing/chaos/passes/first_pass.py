@@ -9,10 +9,11 @@ a request. The `Watch` records the side effects. `test.release()` publishes the 
 `number` is set for `--dynamodb-chaos-only=NAME:NUMBER`, which disturbs the ordinary run itself (`repeating/numbered.py`).
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from itertools import count
+from typing import Any
 
 import pytest
 
@@ -38,6 +39,7 @@ from trinamo.testing.chaos.reports.report import finding_of
 from trinamo.testing.chaos.reports.summary import Note
 from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.clusters.used import on_read
+from trinamo.testing.patches import own_client
 from trinamo.testing.patches.rerunfailures import run_with_reruns
 from trinamo.testing.pytest_hooks.marks import allows_effects
 from trinamo.testing.side_effects.watch import Watch
@@ -61,6 +63,13 @@ class FirstPass:
         """The sites of the calls that fixtures make."""
         self._tested: set[Site] = set()
         """The sites of the calls that tests make."""
+        self._has_own_client_sent = False
+        """Whether `trinamo.client` has sent a request in the present test, to any cluster."""
+        own_client.wrap_operations(self._note_operation)
+
+    def _note_operation(self, _operation: str, _parameters: object, send: Callable[[], Any]) -> Any:
+        self._has_own_client_sent = True
+        return send()
 
     def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest | None:
         """Run a test, again if pytest-rerunfailures asks for it. Return its last attempt.
@@ -139,6 +148,7 @@ class FirstPass:
         test.fixtures_s = outcome.seconds
         if is_called := outcome.reports[-1].passed:
             self.begin_test()
+            self._has_own_client_sent = False
             with watched_by(mocks):
                 test.held.append(outcome := self._call_first(test))
             test.call_s = outcome.seconds
@@ -151,6 +161,8 @@ class FirstPass:
         if uses_real_tables and reason:
             test.note["reason"] = reason.value
             self._choose(test.item, visits, reason)
+        if is_called and outcome.passed and not (test.sends or mocks) and self._has_own_client_sent:
+            test.note["reason"] = "own cluster"
         test.has_failed = outcome.failed
         if is_called:
             # A held report shares the note, so that the second pass can add to it. A failure is published now, with a copy.

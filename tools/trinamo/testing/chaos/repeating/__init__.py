@@ -10,6 +10,7 @@ In the hidden run of the parent's example, `test_deposit` reaches the entry of `
    call that has written. If that call cannot be made again, the server *replays* its recorded requests.
 4. When the engine has no more orders, the test goes on, and makes its own call.
 
+    loops       gives a repeated coroutine its own loop of asyncio or Trio, and protects the test's loop
     reruns      passes the requests of a rerun to the engine, which disturbs one of the test's calls
     numbered    disturbs one place of the ordinary run, for a debugger
     kinesis     keeps the changes of repeats out of Kinesis streams
