@@ -1,4 +1,4 @@
-"""A time that the test has chosen is data, however small its step is. A tick of the machine's clock is not."""
+"""A heartbeat under an optimistic lock looks like a count with a time. It gets advice, wherever its time comes from."""
 
 import json
 
@@ -44,7 +44,7 @@ test("beat", async () => {
   %s
 });
 """
-CHOSEN_TIMES = {
+TIMES = {
     "an argument": """
   await store("2030-01-03T10:00:00Z");
   await beat({ id: "north", moment: new Date("2030-01-03T10:00:05Z") });""",
@@ -58,22 +58,17 @@ CHOSEN_TIMES = {
   vi.useFakeTimers({ shouldAdvanceTime: true, now: new Date("2030-01-03T10:00:02Z") });
   await beatNow("north");
   vi.useRealTimers();""",
-}
-TICK = """
+    "the machine's clock": """
   await store(Math.floor(Date.now() / 1000 - 1) * 1000);
-  await beatNow("north");"""
+  await beatNow("north");""",
+}
 
 
-@pytest.mark.parametrize("source", CHOSEN_TIMES)
+@pytest.mark.parametrize("source", TIMES)
 def test_a_heartbeat_may_retry_under_an_optimistic_lock(workspace, tmp_path, source):
-    output = project_of(workspace, tmp_path, CHOSEN_TIMES[source]).run(*COMMAND)
+    output = " ".join(project_of(workspace, tmp_path, TIMES[source]).run(*COMMAND).split())
     assert "repeating the calls of 1 test" in output
-    assert "trinamo: no findings" in output
-
-
-def test_a_tick_hides_no_counter_that_is_retried(workspace, tmp_path):
-    output = project_of(workspace, tmp_path, TICK).run(*COMMAND, status=1)
-    assert "the code applied the change again" in " ".join(output.split())
+    assert "Chaos cannot tell whether seq is a count or the version" in output
 
 
 def project_of(workspace, folder, test):
