@@ -26,6 +26,7 @@ The modules:
     facts           items as plain values
     times           which values look like times
     writes          what a write's expressions do
+    conditions      whether a write's condition holds for some attributes
     held_locks      the lock items that a test holds while it makes a call
     arguments       reads and edits the arguments of a call
     batches         the stream records or queue messages that a call gets
