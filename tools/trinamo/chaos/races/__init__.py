@@ -28,7 +28,9 @@ trusts a race with a rival.
     rivals          made-up second callers
     elements        made-up elements of collections, which a rival adds
     lost_elements   shows that a write of a whole collection loses such an element
+    skipped_versions  shows the lost data in place of a skipped version
     locks           recognizes an application's optimistic locks
+    served          recognizes a caller that gets what the other has stored
     soft_deletes    recognizes a write that marks an item as deleted
 
 Of its sibling packages it may import `outcomes`, `pages` and `records`.

@@ -3,12 +3,13 @@
 from collections.abc import Iterable
 
 from trinamo.chaos import hints
+from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Request, changes_of
 
 
-def marks_as_deleted(writes: Iterable[Request]) -> bool:
-    """Whether the writes set an attribute of an existing item, and its name or its new value has a word such as "deleted".
+def deletion_mark(writes: Iterable[Request]) -> str:
+    """Return the name or the new value of an attribute that marks an existing item as deleted, or "".
 
     SET deleted_at = :now
     SET #status = :archived
@@ -20,11 +21,16 @@ def marks_as_deleted(writes: Iterable[Request]) -> bool:
             is_set = value != before.item.get(name) and value not in ({"BOOL": False}, {"NULL": True})
             # A number that the item had before is a counter, such as `deleted_files`, and no mark.
             is_count = "N" in value and name in before.item
-            if is_set and not is_count and hints.mentions(f"{name} {value.get('S', '')}", hints.DELETED):
-                return True
-    return False
+            for text in (name, value.get("S", "")) if is_set and not is_count else ():
+                if hints.mentions(text, hints.DELETED):
+                    return shortened(text)
+    return ""
 
 
-def says_it_is_gone(result: Result) -> bool:
-    """Whether a caller is told that its item does not exist, by an HTTP status or by the class of an error."""
-    return result.status in (404, 410) or hints.mentions(result.error, hints.NOT_FOUND)
+def not_found_error(result: Result) -> str:
+    """Return the class of an error that tells a caller that its item does not exist, or ""."""
+    return result.error if hints.mentions(result.error, hints.NOT_FOUND) else ""
+
+
+def lowered_as_soft_delete(name: str) -> str:
+    return hints.lowered_by(name, "a soft delete")

@@ -10,6 +10,7 @@ import orjson
 from trinamo.findings.senders import Sender
 
 _STATUS_FIELDS: Final = ("statusCode", "status_code", "status", "code")  # of Lambda and of web frameworks
+_ENVELOPE: Final = (*_STATUS_FIELDS, "headers", "multiValueHeaders", "isBase64Encoded")
 _SENDING: Final = ("Send", "Publish", "PutEvents", "PutRecord", "Invoke", "Start", "Submit")
 """The prefixes of the AWS operations that have their effect again each time, such as SendMessage."""
 
@@ -24,6 +25,10 @@ def _unpacked(value: Any) -> Any:
         with suppress(orjson.JSONDecodeError):
             return _unpacked(orjson.loads(value))
     return value
+
+
+def _is_blank(value: Any) -> bool:
+    return all(map(_is_blank, value.values())) if isinstance(value, dict) else not value
 
 
 class Origin(NamedTuple):
@@ -91,6 +96,27 @@ class Result:
     def is_empty(self) -> bool:
         """Whether the call is known to return nothing, or a value such as False or an empty list."""
         return self.passed is None and not self.error and not self.value
+
+    @property
+    def content(self) -> Any:
+        """The value without the status and the headers of an HTTP response. It is None if nothing else is there."""
+        if self.status is None:
+            return self.value
+        if isinstance(self.value, list):
+            return self.value[0]
+        rest = {name: each for name, each in self.value.items() if name not in _ENVELOPE}
+        content = rest.get("body") if rest.keys() <= {"body"} else rest
+        # `_unpacked` leaves the JSON of a scalar as text.
+        return (
+            {"": None, "null": None, "false": False}.get(content, content)
+            if type(content) is str
+            else content
+        )
+
+    @property
+    def is_blank(self) -> bool:
+        """Like `is_empty`, but also inside a response or another wrapper, such as `{"ok": False}`."""
+        return self.passed is None and not self.error and _is_blank(self.content)
 
     @property
     def sent(self) -> int:

@@ -17,7 +17,7 @@ from trinamo.chaos.kinds import RACE
 from trinamo.chaos.pages.fillers import varied
 from trinamo.chaos.races.locks import Locking, locking_of, may_compare_a_version
 from trinamo.chaos.races.rivals import Rival, read_then_edited
-from trinamo.chaos.races.soft_deletes import marks_as_deleted
+from trinamo.chaos.races.soft_deletes import deletion_mark, lowered_as_soft_delete
 from trinamo.chaos.records.runs import Request, Run, Tree, items_written, path_of
 from trinamo.chaos.records.times import holds_a_time
 
@@ -65,8 +65,8 @@ def _examine(call: ExaminedCall, rival: Rival, write: Request, edits: Tree) -> E
         return verdict.doubted(
             "This is correct if every writer changes the attribute that A's condition tests"
         )
-    if marks_as_deleted([write]):
-        return verdict.doubted("This may not matter, since A seems to mark the item as deleted")
+    if mark := deletion_mark([write]):
+        return verdict.doubted(f"{lowered_as_soft_delete(mark)}, after which the item may not matter")
     return verdict
 
 

@@ -48,7 +48,7 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
     """
     run = yield from call.run(Plan(Projected(read.site, _projection(read))))
     decisions = {
-        (path_of(each.requests), each.result.failed, each.result.is_empty) for each in (call.usual, run)
+        (path_of(each.requests), each.result.failed, each.result.is_blank) for each in (call.usual, run)
     }
     if len(decisions) == 1:
         return None

@@ -1,0 +1,29 @@
+"""Recognizes a caller A that gets what caller B has stored, as from a cache. It may then not matter which caller writes."""
+
+from collections.abc import Iterable
+
+from trinamo.chaos.experiments import ExaminedCall
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.runs import Run, changes_of
+from trinamo.chaos.records.times import seconds_of
+
+
+def stored_by_b(call: ExaminedCall, run: Run) -> set[object]:
+    """Return the values that B has added to items."""
+    found: set[object] = set()
+    for before, after in changes_of(run.of("B")).values():
+        old, new = (
+            {value for _, value in call.noise.facts_in((), untyped(row.item or row.key))}
+            for row in (before, after)
+        )
+        found |= new - old
+    return found
+
+
+def is_served(returned: Iterable[object], stored: set[object]) -> bool:
+    """Whether A returns a value that B has stored.
+
+    Booleans and nulls match by chance. So does the present time, which counts only if B has stored nothing but times.
+    """
+    data = {value for value in stored if seconds_of(value) is None} or stored
+    return any(value in data and not isinstance(value, bool | None) for value in returned)
