@@ -114,6 +114,10 @@ class Result:
         )
 
     @property
+    def is_only_a_status(self) -> bool:
+        return self.status is not None and self.content is None
+
+    @property
     def is_blank(self) -> bool:
         """Like `is_empty`, but also inside a response or another wrapper, such as `{"ok": False}`."""
         return self.passed is None and not self.error and _is_blank(self.content)
