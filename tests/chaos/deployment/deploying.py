@@ -62,6 +62,7 @@ def check(
     chosen=(),
     expiry=None,
     is_mocked=False,
+    answer=None,
 ):
     Project(folder, CODE | files)
     suite, (operation, parameters) = Suite(), request
@@ -77,6 +78,7 @@ def check(
                 Sender(lines),
                 parameters,
                 parts,
+                answer or {},
                 schema=None if is_mocked else TableSchema.of(indexed()),
                 expiry=expiry,
             )

@@ -4,6 +4,7 @@ import os
 import pytest
 
 from chaos.deployment.deploying import DELETE, KEY, QUERY, allow, check, function, indexed, level, sam, table
+from trinamo.model.requests import errors
 from trinamo.templates.deployment import read_deployment
 
 ALL = function(allow("*", "*"))
@@ -45,6 +46,16 @@ SORTED = [{"AttributeName": "isbn", "KeyType": "HASH"}, {"AttributeName": "autho
 def test_a_difference_is_reported_only_if_it_matters_to_the_request(tmp_path, changes, sent, expected):
     assert level(tmp_path, sam(ALL, Books=table(**changes)), sent) == expected
     assert level(tmp_path, sam(ALL), sent) == ""
+
+
+def test_a_transaction_that_the_tests_own_table_rejects_as_invalid_is_not_blamed_on_the_template(tmp_path):
+    files = sam(ALL, Books=table(**indexed(key="due")))
+    sent = "TransactWriteItems", {"TransactItems": [{"Put": PUT[1]}]}
+    for reason, expected in (
+        (errors.validation("wrong type"), ""),
+        (errors.conditional_check_failed(), "advice"),
+    ):
+        assert level(tmp_path, files, sent, answer=errors.transaction_canceled([reason])) == expected
 
 
 def test_a_ttl_that_only_the_tests_enable_is_reported(tmp_path):
