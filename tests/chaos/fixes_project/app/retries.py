@@ -182,7 +182,9 @@ def run_job_with_a_request_id(table, job):
     try:
         table.put_item(Item=key(job) | {"request_id": request_id}, **IF_NEW)
     except errors.ConditionalCheckFailedException:
-        if table.get_item(**consistent(job))["Item"]["request_id"] != request_id:
+        claim = table.get_item(**consistent(job))["Item"]
+        # The fix of its `half_done` lets another attempt finish a job that has only been claimed.
+        if claim["request_id"] != request_id and "outcome" in claim:
             return
     table.update_item(**change(job, "SET outcome = :done", done="done"))
 
