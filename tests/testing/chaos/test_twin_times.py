@@ -40,6 +40,11 @@ def {name}(key):
     rows.put_item(Item={{"id": "copy", "code": found[0]["code"] if found else ""}})
     rows.update_item(Key={{"id": key}}, UpdateExpression="SET phase = :phase", ExpressionAttributeValues={{":phase": {phase}}})
 """
+KEEP_THE_HIGHEST = """
+def {name}(key, top):
+    if int(load(key, True)["top"]) < int(top):
+        rows.update_item(Key={{"id": key}}, UpdateExpression="SET top = :top", ExpressionAttributeValues={{":top": top}})
+"""
 FORMS = {
     "new_seconds": (NOW, NOW),
     "recent_seconds": (NOW, f"{NOW} - 5"),
@@ -171,3 +176,19 @@ def test_a_stale_range_that_changes_only_another_item_gets_advice(stale, name):
 
 def test_a_stale_range_that_changes_its_own_item_is_confirmed(stale):
     assert only(stale, "write_back")[0]
+
+
+def test_races_take_the_same_values_for_times_as_other_rules(tmp_path):
+    """A sliding session is correct, and a highest bid is not. Their values are texts of digits."""
+    values = {"slide": "1700000900", "bid": "1700000900", "bid_less": "900"}
+    functions = [KEEP_THE_HIGHEST.format(name=name) for name in values]
+    tests = {
+        name: f"rows.put_item(Item=dict(id='a', top='1')); {name}('a', '{value}')"
+        for name, value in values.items()
+    }
+    result = examined(tmp_path, "race", functions, tests)
+    assert {name: only(result, name)[0] for name in values} == {
+        "slide": False,
+        "bid": False,
+        "bid_less": True,
+    }
