@@ -59,7 +59,7 @@ EXAMPLES = {
 ALTERNATIVES = {
     "race": {
         "halve_fees": "An optimistic lock works for any change. To put a whole item, check a version that every writer raises. Here `attempts` yields with jittered backoff:",
-        "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller:",
+        "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller. If another write could replace that ID before the retry, use an optimistic lock instead:",
     },
     "lost_answer": {
         "charge_for_loan": "One UpdateItem is enough for an item that gets few such writes. It stores the ID of each request in a bounded set:",
