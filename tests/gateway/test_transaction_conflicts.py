@@ -101,7 +101,7 @@ async def test_each_operation_meets_a_transaction_of_another_node_as_on_aws(auto
 
 
 @pytest.mark.slow
-async def test_a_checked_item_is_held_but_single_writes_only_reject_read_transactions(autojump_clock):
+async def test_a_checked_item_is_held_and_single_writes_reject_only_transactions(autojump_clock):
     check = {"ConditionCheck": key("a") | {"ConditionExpression": "attribute_not_exists(id)"}}
     async with running() as cluster:
         async with during(cluster, ("TransactWriteItems", {"TransactItems": [check]})):
@@ -109,8 +109,8 @@ async def test_a_checked_item_is_held_but_single_writes_only_reject_read_transac
         cluster.faults.delay_frames(ms=20)
         async with during(cluster, ("UpdateItem", add("a"))) as nursery:
             nursery.start_soon(outcome, cluster, ("UpdateItem", add("a")))
-            nursery.start_soon(outcome, cluster, vote("a"))
-        assert await count(cluster) == 3
+            assert await outcome(cluster, vote("b", "a")) == ["None", "TransactionConflict"]
+        assert await count(cluster) == 2
         async with during(cluster, ("UpdateItem", add("a"))):
             read = "TransactGetItems", {"TransactItems": [{"Get": key("a")}]}
             assert await outcome(cluster, read) == ["TransactionConflict"]
@@ -131,6 +131,55 @@ async def test_a_repeated_token_is_never_canceled_until_a_reset_frees_it(autojum
             assert await outcome(cluster, first) == ["TransactionConflict"]
         assert await outcome(cluster, first) == {}
         assert await count(cluster) == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("freed_by", ["restore", "reset", "time"])
+async def test_a_repetition_holds_nothing_until_its_token_is_free(freed_by, autojump_clock):
+    first, update = vote("a", ClientRequestToken="first"), ("UpdateItem", add("a"))
+    async with running() as cluster:
+        snapshot = await cluster.snapshot()
+        assert await outcome(cluster, first, "n1") == {}
+        for rival in update, vote("a"):
+            async with during(cluster, first, "n2"):
+                assert await outcome(cluster, rival, "n3") == {}
+        assert await count(cluster) == 3
+        if freed_by == "restore":
+            await cluster.restore(snapshot)
+        elif freed_by == "reset":
+            await cluster.reset()
+            await cluster.load(TABLE)
+        else:
+            await cluster.clock.advance(601)
+        async with during(cluster, first):
+            assert await outcome(cluster, update) == "TransactionConflictException"
+        assert await count(cluster) == (4 if freed_by == "time" else 1)
+
+
+@pytest.mark.slow
+async def test_a_retry_without_a_pause_ends_in_virtual_time(autojump_clock):
+    requests = [
+        vote("a"),
+        ("UpdateItem", add("a")),
+        ("BatchWriteItem", {"RequestItems": puts("a")}),
+        ("TransactGetItems", {"TransactItems": [{"Get": key("a")}]}),
+    ]
+    async with running() as cluster:
+        for request in requests:
+            async with during(cluster, vote("a")):
+                first, *_, last = [await outcome(cluster, request) for _ in range(4)]
+            assert first != last, request
+            assert isinstance(last, dict)
+            assert not last.get("UnprocessedItems")
+
+
+@pytest.mark.slow
+async def test_a_fault_hits_its_own_item_of_a_batch_with_a_held_item(autojump_clock):
+    async with running() as cluster:
+        cluster.faults.unprocessed(table="polls", key={"id": "x"})
+        async with during(cluster, vote("a")):
+            response = await outcome(cluster, ("BatchWriteItem", {"RequestItems": puts("a", "x", "y")}))
+        assert response == {"UnprocessedItems": puts("a", "x")}
 
 
 @pytest.mark.slow
