@@ -12,6 +12,8 @@ from typing import Any, Final
 import orjson
 
 from trinamo.access.accesses import Access, Action
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.records.facts import untyped
 from trinamo.testing.simulation.records import Attempt
 
 Item = Mapping[str, Any]
@@ -45,6 +47,15 @@ class Changes:
         """Return an item with its attributes in the order for the timeline."""
         key = {name: item[name] for name in self._keys.get(table, ()) if name in item}
         return key | self._ordered(self._path(table, item), item)
+
+    def key(self, part: Access) -> dict[str, Any]:
+        """Return the key attributes that a part names, without their types. An invalid request may have none."""
+        names = self._keys.get(part.table.name, ()) if part.table else ()
+        attributes = attributes_of(part)
+        try:
+            return untyped({name: attributes[name] for name in names if name in attributes})
+        except (ArithmeticError, AttributeError, TypeError, ValueError):
+            return {}
 
     def write(self, part: Access) -> Access:
         """Order the item of a put, or the actions in the SET clause of an update."""

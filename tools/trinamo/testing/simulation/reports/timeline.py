@@ -124,11 +124,41 @@ def _outcome(attempt: Attempt, changes: Changes) -> str:
         return shortened(summary_of(Request(address, Sender(), attempt.parameters, parts, answer)))
 
     if attempt.status != 200:
-        return summary()
-    if writes := [part for part in attempt.parts if part.writes]:
-        return "; ".join(_first([summary(changes.write(part)) for part in writes]))
+        reasons = zip(attempt.parts, tree.get("CancellationReasons", ()), strict=False)
+        causes = [part for part, reason in reasons if reason["Code"] != "None"]
+        return summary() + _keys(causes or attempt.parts, changes)
+    marked = [(_rejection(part, tree, changes), part) for part in attempt.parts]
+    done = [part for mark, part in marked if not mark]
+    # The rejected parts come first, so that a row which is cut still shows them.
+    texts = [
+        f"{mark}: {summary(changes.write(part))}" if part.writes else mark + _keys([part], changes)
+        for mark, part in marked
+        if mark
+    ]
+    if attempt.writes:
+        return "; ".join(_first(texts + [summary(changes.write(part)) for part in done if part.writes]))
     items = [shortened(str(untyped(changes.item(*each)))) for each in items_read(attempt)]
-    return f"reads {', '.join(_first(items))}" if items else summary()
+    read = f"reads {', '.join(_first(items))}" if items else summary() + _keys(done, changes)
+    return "; ".join([*_first(texts), read])
+
+
+def _keys(parts: Sequence[Access], changes: Changes) -> str:
+    """Name the items of an outcome that shows none. Other attributes would keep the polls of one item from folding."""
+    keys = [shortened(str(key)) for part in parts if (key := changes.key(part))]
+    return f" for {', '.join(_first(keys))}" if keys else ""
+
+
+def _rejection(part: Access, response: dict[str, Any], changes: Changes) -> str:
+    """Return the mark of a part that had no effect, although its batch has succeeded."""
+    writes = response.get("UnprocessedItems", {}).get(part.name, ())
+    left = [each.get("Item") or each["Key"] for write in writes for each in write.values()]
+    left += response.get("UnprocessedKeys", {}).get(part.name, {}).get("Keys", ())
+    if left:
+        key = changes.key(part) or untyped(part.attributes or {})
+        return "UNPROCESSED" if any(key.items() <= untyped(each).items() for each in left) else ""
+    statements = response.get("Responses")
+    error = statements[part.position].get("Error") if isinstance(statements, list) else None
+    return f"FAILS with {error['Code']}" if error else ""
 
 
 def _first(texts: list[str]) -> list[str]:
