@@ -32,6 +32,7 @@ FaultName = Literal[
     "transaction_conflict",
     "short_pages",
     "late_ttl",
+    "pause",
 ]
 Test = Callable[..., Any]
 
@@ -53,6 +54,7 @@ def simulate(
     seconds: float | None = None,
     expects: Iterable[type[BaseException] | str] = (),
     transaction_conflicts: bool = False,
+    pauses: bool = True,
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -70,6 +72,7 @@ def simulate(
     seconds: float | None = None,
     expects: Iterable[type[BaseException] | str] = (),
     transaction_conflicts: bool = False,
+    pauses: bool = True,
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -77,23 +80,35 @@ def simulate(
 
     - `tables`, `parameters`: the tables that each run starts with, as in the `dynamodb` marker.
     - `faults`: the kinds of faults to inject. By default, all.
-    - `runs`: the number of runs. By default, the sweep has up to 1,000, and 50 random runs follow.
+    - `runs`: the number of runs. By default, the sweep has up to 1,000, and 50 random runs follow. Pauses and other
+      orders of stream records add up to a quarter of the limit.
     - `nodes`: 1, or 3 to add crashes and partitions.
-    - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
-      By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
+    - `hold_s`: the longest time for which a request is held back or a caller is paused. It must be longer than a lease
+      to test its expiry. By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
     - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
       By default, it does if the test needs a table that a fixture has created or changed.
     - `seconds`: the real time after which the search starts no further run. By default, there is no limit.
     - `expects`: the errors that callers may raise or catch in any run, as exception classes or error codes.
     - `transaction_conflicts`: whether requests that overlap with a transaction on the same item are rejected in every
       run, without a fault.
+    - `pauses`: False leaves out the fault `pause`, which stops a caller with all its threads, tasks and timeouts.
 
     Raises `ValueError` for an invalid argument.
     """
     __tracebackhide__ = True
     try:
         options = read_options(
-            tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds, expects, transaction_conflicts
+            tables,
+            parameters,
+            faults,
+            runs,
+            nodes,
+            hold_s,
+            fixtures,
+            seconds,
+            expects,
+            transaction_conflicts,
+            pauses,
         )
     except ValueError as error:
         raise error.with_traceback(None) from None

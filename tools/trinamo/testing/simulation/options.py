@@ -26,7 +26,7 @@ _PARTS: Final = {
 class SimulationOptions(NamedTuple):
     """Most fields are the arguments of the same name, which the docstring of `simulate` explains.
 
-    `declared` has `tables` and `parameters`, `kinds` has `faults`, and `expected` has `expects`. `has_default_faults`
+    `declared` has `tables` and `parameters`, `kinds` has `faults` and `pauses`, and `expected` has `expects`. `has_default_faults`
     says that the test has not set `faults`.
     """
 
@@ -55,6 +55,7 @@ def read_options(
     seconds: Any = None,
     expects: Any = (),
     transaction_conflicts: Any = False,
+    pauses: Any = True,
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):
@@ -76,8 +77,10 @@ def read_options(
         raise ValueError(
             f"transaction_conflicts of simulate must be True or False, not {transaction_conflicts!r}"
         )
+    if not isinstance(pauses, bool):
+        raise ValueError(f"pauses of simulate must be True or False, not {pauses!r}")
     declared = Options("simulate", tables, parameters).checked()
-    kinds = _read_kinds(faults, nodes)
+    kinds = tuple(each for each in _read_kinds(faults, nodes) if pauses or each is not FaultKind.PAUSE)
     return SimulationOptions(
         declared,
         kinds,

@@ -36,6 +36,7 @@ class FaultKind(StrEnum):
     TRANSACTION_CONFLICT = auto()  # 0 rejects this request, and 1 the request that it meets
     SHORT_PAGES = auto()  # the items of the page
     LATE_TTL = auto()
+    PAUSE = auto()  # as for HOLD
 
 
 NODE_KINDS: Final = (FaultKind.CRASH, FaultKind.PARTITION)
@@ -43,6 +44,7 @@ UNDISTURBED: Final = "undisturbed"
 SERVER_ERROR: Final = 500
 _ALL_SERVICES: Final = "aws"
 _LAZY: Final = "lazy"
+_AFTER: Final = "_after"
 
 _FAULT: Final = re.compile(r"([A-Z]{1,4})([1-9][0-9]{0,8}):([a-z_]+)([0-9]{0,8})")
 _START: Final = re.compile(r"([A-Z]{1,4}):late([0-9]{1,8})")
@@ -55,10 +57,12 @@ class InjectedFault(NamedTuple):
     """The caller's requests count from 1. A retry is another request."""
     kind: FaultKind
     size: int = 0
+    is_after: bool = False
+    """Whether a pause begins after the request has taken effect. A token calls that `pause_after`."""
 
     def __str__(self) -> str:
         place = f"{self.caller}{self.number}:" if self.caller else ""
-        return f"{place}{self.kind}{self.size or ''}"
+        return f"{place}{self.kind}{_AFTER * self.is_after}{self.size or ''}"
 
 
 LATE_TTL: Final = InjectedFault("", 0, FaultKind.LATE_TTL)
@@ -110,6 +114,8 @@ def read_replay(token: str) -> Replay:
     for part in (each for each in parts if each not in (UNDISTURBED, _LAZY, _ALL_SERVICES)):
         if (found := _FAULT.fullmatch(part)) and found[3] in list(FaultKind):
             faults.append(InjectedFault(found[1], int(found[2]), FaultKind(found[3]), int(found[4] or 0)))
+        elif found and found[3] == FaultKind.PAUSE + _AFTER:
+            faults.append(InjectedFault(found[1], int(found[2]), FaultKind.PAUSE, int(found[4] or 0), True))
         elif part == str(LATE_TTL):
             faults.append(LATE_TTL)
         elif found := _START.fullmatch(part):

@@ -1,27 +1,51 @@
 """Makes a failing run simpler, step by step, while it fails in the same way. Pure."""
 
 from collections.abc import Callable, Collection, Iterator
+from itertools import chain, product
 from typing import Final
 
 from trinamo.testing.simulation.plans import FaultKind, RunPlan
 from trinamo.testing.simulation.records import RunRecord
 
 RUNS_MAX: Final = 100
+ORDER_SEEDS: Final = range(1, 11)  # each swaps the stream records of two items with a chance of a quarter
 
 
-def shrink(failed: RunRecord, run: Callable[[RunPlan], RunRecord], passed: Collection[RunPlan]) -> RunRecord:
-    """Return the simplest failure that was found. The plans in `passed` are not run again."""
+def shrink(
+    failed: RunRecord,
+    run: Callable[[RunPlan], RunRecord],
+    passed: Collection[RunPlan],
+    kinds: Collection[FaultKind] = tuple(FaultKind),
+) -> RunRecord:
+    """Return the simplest failure that was found. The plans in `passed` are not run again. `kinds` are the test's faults."""
     tried: set[RunPlan] = set()
     while len(tried) < RUNS_MAX:
-        plan = next(
-            (each for each in _simpler(failed.plan) if each not in tried and each not in passed), None
-        )
+        plans = chain(_simpler(failed.plan), _without_pause(failed.plan, kinds), _in_other_orders(failed))
+        plan = next((each for each in plans if each not in tried and each not in passed), None)
         if plan is None:
             break
         tried.add(plan)
         if (record := run(plan)).failure == failed.failure:
             failed = record
     return failed
+
+
+def _without_pause(plan: RunPlan, kinds: Collection[FaultKind]) -> Iterator[RunPlan]:
+    """Yield the plans that hold only the request or its response, so that a report has a pause only if it needs one."""
+    for at, fault in enumerate(plan.faults):
+        hold = FaultKind.LATE_RESPONSE if fault.is_after else FaultKind.HOLD
+        if fault.kind is FaultKind.PAUSE and hold in kinds:
+            milder = fault._replace(kind=hold, is_after=False)
+            yield plan._replace(faults=(*plan.faults[:at], milder, *plan.faults[at + 1 :]))
+
+
+def _in_other_orders(failed: RunRecord) -> Iterator[RunPlan]:
+    """Yield plans with fewer faults and other seeds. A fault may only have shifted the draws that order stream records."""
+    plan = failed.plan
+    if plan.seed and plan.faults and failed.has_stream_order:
+        fewer = [(), *(plan.faults[:at] + plan.faults[at + 1 :] for at in range(len(plan.faults)))]
+        for faults, seed in product(fewer, ORDER_SEEDS):
+            yield plan._replace(faults=faults, seed=seed)
 
 
 def _simpler(plan: RunPlan) -> Iterator[RunPlan]:

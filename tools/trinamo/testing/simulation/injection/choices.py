@@ -62,7 +62,8 @@ class RandomChoices:
             return None
         self._left -= 1
         kind = self._rng.choice(kinds)
-        return InjectedFault(caller, number, kind, self._size(kind))
+        is_after = kind is FaultKind.PAUSE and self._rng.random() < 0.5
+        return InjectedFault(caller, number, kind, self._size(kind), is_after)
 
     def _size(self, kind: FaultKind) -> int:
         if kind is FaultKind.DELAY:  # log-uniform, so each order of magnitude is equally likely

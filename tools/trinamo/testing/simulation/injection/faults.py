@@ -100,4 +100,5 @@ FAULTS: Final[Mapping[FaultKind, FaultRow]] = {
     FaultKind.TRANSACTION_CONFLICT: FaultRow(_can_conflict, _always, (0, 1)),
     FaultKind.SHORT_PAGES: FaultRow(_reads_long_page, _read_more, (1, 2)),
     FaultKind.LATE_TTL: FaultRow(_never, _never),  # it happens to a whole run
+    FaultKind.PAUSE: FaultRow(lambda attempt: attempt.can_pause, _used_data, _WRITES),
 }

@@ -55,6 +55,8 @@ class Poller:
     """Whether a thread is in `run`. `RunTriggers` sets it when it starts that thread."""
     is_reporting: bool = False
     """Whether `on_failure` is running. It stands for a destination of Lambda, so it gets no faults."""
+    has_order: bool = False
+    """Whether one read has had the records of several items, whose order a seed can change."""
     call: Strand | None = None
     """The latest call of the handler."""
 
@@ -69,6 +71,7 @@ class Poller:
             self.has_news = False
             for shard, records in self.cursor.read().items():
                 wanted = [each for each in records if mapping.matches(lambda_record(each, self.cursor.arn))]
+                self.has_order |= len(set(map(_item_of, wanted))) > 1
                 for batch in _batches(wanted, mapping.batch_size, self._random):
                     self._deliver(shard, Delivery(mapping, batch))
         self.is_busy = False
@@ -161,6 +164,10 @@ def _sleep(seconds: float) -> None:
         Promise().wait(seconds)
 
 
+def _item_of(record: Record) -> str:
+    return repr(sorted(record["dynamodb"]["Keys"].items()))
+
+
 def _batches(records: Sequence[Record], size: int, random: Random | None) -> Iterator[Sequence[Record]]:
     """With `random`, the items are spread over two shards, and a batch may have a single record."""
     shards: list[list[Record]] = [list(records)]
@@ -168,8 +175,7 @@ def _batches(records: Sequence[Record], size: int, random: Random | None) -> Ite
         shards, size = [[], []], random.choice((1, size))
         shard_of: dict[str, list[Record]] = {}
         for record in records:
-            key = repr(sorted(record["dynamodb"]["Keys"].items()))
-            shard_of.setdefault(key, random.choice(shards)).append(record)
+            shard_of.setdefault(_item_of(record), random.choice(shards)).append(record)
     for shard in shards:
         yield from (shard[at : at + size] for at in range(0, len(shard), size))
 

@@ -27,6 +27,8 @@ class Promise:
         The driver then injects no kill at this request.
         """
         self.is_resolved = False
+        self._owner = None if thread is None else thread.owner
+        self._is_resolved_in_pause = False
         self._what = what
         self._value: Any = None
         self._wakers: list[Callable[[], object]] = []
@@ -35,6 +37,7 @@ class Promise:
         """Set the value, and wake the waiters. Only the first value counts. The waiters may have given up already."""
         if not self.is_resolved:
             self._value, self.is_resolved = value, True
+            self._is_resolved_in_pause = self._owner is not None and self._owner.pauses > 0
             for wake in self._wakers:
                 with suppress(RuntimeError):  # the loop has ended
                     wake()
@@ -61,7 +64,13 @@ class Promise:
             event, call_soon = trio.Event(), trio.lowlevel.current_trio_token().run_sync_soon
         if not self.is_resolved:
             self._wakers.append(lambda: call_soon(event.set))
-            await event.wait()
+            try:
+                await event.wait()
+            except trio.Cancelled:
+                # A response that has arrived during a pause beats a timeout, as in a thread. If the cancellation has
+                # another cause, Trio raises it again at the task's next checkpoint.
+                if not self._is_resolved_in_pause:
+                    raise
         if (thread := current_thread()) is not None:
             thread.raise_if_killed()
         return self._value

@@ -48,7 +48,8 @@ class Scheduler:
             raise run.stopped
 
     def next_deadline(self) -> float | None:
-        waits = (each.waiting for each in self._run.threads.values() if each.waiting is not None)
+        threads = (each for each in self._run.threads.values() if not each.is_paused)
+        waits = (each.waiting for each in threads if each.waiting is not None)
         deadline = min((wait.deadline for wait in waits), default=math.inf)
         return None if deadline == math.inf else deadline
 
@@ -84,6 +85,7 @@ class Scheduler:
         return [each for each in self._run.threads.values() if each.is_ready()]
 
     def _take_turn(self, thread: VirtualThread) -> None:
+        thread.owner.turns += 1
         thread.give_turn()
         checks = 0.0
         while not thread.wait_for_return(self._turn_max_s / CHECKS):
