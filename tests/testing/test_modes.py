@@ -301,3 +301,27 @@ def test_moto(): write()
 def test_usage_lists_a_test_that_restarts_the_cluster(tmp_path):
     write(tmp_path, {"test_it.py": MIXED})
     assert "all 2 tests" in pytest_run(tmp_path, "--trinamo", "--dynamodb-usage", **KEYS)
+
+
+CONFLICTS = """
+@pytest.mark.dynamodb(transaction_conflicts=True)
+def test_marked(): put()
+
+def test_plain(): put()
+"""
+
+
+@pytest.mark.slow
+def test_transaction_conflicts_work_at_a_server_or_are_named(tmp_path, url):
+    with serving("--transaction-conflicts") as server:
+        endpoint = "-o", f"dynamodb_endpoint={server.url}"
+        for options in (), ("--dynamodb-advice",):
+            printed = run(tmp_path, CONFLICTS, *endpoint, *options)
+            assert "2 passed" in printed
+            assert notices(printed) == []
+        printed = run(tmp_path, CONFLICTS, *endpoint, "--dynamodb-chaos")
+    assert notices(printed) == [
+        f"{RunMode.COPY.value} ignores the server's --transaction-conflicts in test_plain."
+    ]
+    printed = run(tmp_path, CONFLICTS, "--dynamodb-compare", url)
+    assert notices(printed) == ["a comparison ignores transaction_conflicts=True in test_marked."]

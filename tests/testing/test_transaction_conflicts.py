@@ -90,6 +90,11 @@ def test_the_flag_is_rejected_where_it_cannot_work(flags):
     assert all(each in ended.stderr.splitlines()[-1] for each in ("--transaction-conflicts", flags[0]))
 
 
+def test_a_comparison_says_that_the_flag_has_no_effect():
+    with serving() as other, serving("--transaction-conflicts", "--compare", other.url) as server:
+        assert "--transaction-conflicts has no effect with --compare" in server.complaints()
+
+
 @pytest.mark.parametrize("function", [mock_dynamodb, simulate])
 def test_the_keyword_must_be_a_boolean(function):
     with pytest.raises(ValueError, match=r"transaction_conflicts of \w+ must be True or False, not 'yes'"):
@@ -103,6 +108,17 @@ def test_simultaneous_callers_of_simulate_conflict_without_a_fault():
 
     passes(test, faults=[], runs=2)
     assert "replay: undisturbed" in fails(test, faults=[], runs=2, transaction_conflicts=True)
+
+
+def test_in_simulate_only_a_fault_lets_a_transaction_lose_against_a_single_write():
+    def test(sim):
+        _, transaction = sim.together(*(partial(vote, table.meta.client, kind) for kind in reversed(KINDS)))
+        assert transaction.result == "counted"
+
+    passes(test, faults=[], runs=10, transaction_conflicts=True)
+    assert "CONFLICTS with A's UpdateItem" in fails(
+        test, faults=["transaction_conflict"], transaction_conflicts=True
+    )
 
 
 def test_callers_that_retry_conflicts_pass_simulate_with_crashes():

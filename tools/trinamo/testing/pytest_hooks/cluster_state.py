@@ -62,7 +62,7 @@ def _fault(verb: str) -> Setting:
 
 
 def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Setting]:
-    """Return the triggers and policies that the server at `url` has of its own. `cluster` is that of the tests.
+    """Return the triggers, policies and transaction conflicts that the server at `url` has of its own. `cluster` is that of the tests.
 
     They apply only to the server's own tables and keys, so tests do not get them in a sandbox or in a copy of the server.
     """
@@ -79,4 +79,7 @@ def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Se
         # A key that the server has not issued on request comes from --auth.
         if not all(key["issued"] for key in ask("GET", "permissions", {})["keys"]):
             found.add(Setting("server --auth", "the policies of --auth"))
+    with suppress(*_UNREACHABLE):
+        if ask("GET", "cluster", {}).get("transaction_conflicts"):
+            found.add(Setting("server --transaction-conflicts", "the server's --transaction-conflicts"))
     return found
