@@ -22,7 +22,11 @@ SIMULATED = {
         "The writes that overtake it",
     ),
     "late_response": (
-        "The request takes effect at once, and its response is held. This also stands for a paused process.",
+        "The request takes effect at once, and its response is held.",
+        "As for `hold`",
+    ),
+    "pause": (
+        "The caller's threads, tasks and timeouts stop before it sends the request, or with `pause_after` in a token, before it gets the response.",
         "As for `hold`",
     ),
     "lost_answer": (

@@ -134,7 +134,7 @@ def test_the_sweep_finds_the_bug_and_passes_its_correction(program, faults, plan
     assert text in report
     assert text in fails(lambda sim: program(False, sim), runner=Runner(plan_in(report)))
     summary = passes(lambda sim: program(True, sim), faults=faults, runs=20)
-    assert "the complete sweep" in summary
+    assert "one fault at each request" in summary
     assert "not tried" not in summary
 
 

@@ -217,7 +217,7 @@ def test_the_test_itself_is_never_disturbed(nodes, runs):
         assert read("b")["n"] - 1 in range(sum(not (each.error or each.killed) for each in callers), 3)
         assert time.time() - began < 0.5
 
-    assert "the complete sweep" in passes(test, nodes=nodes, runs=runs)
+    assert "one fault at each request" in passes(test, nodes=nodes, runs=runs)
 
 
 @pytest.mark.slow

@@ -71,7 +71,7 @@ def with_handler(pattern, polls, monkeypatch):
 @patterns
 def test_a_correct_handler_passes_without_a_remark(with_handler):
     summary = passes(with_handler(vote_once), runs=RUNS)
-    assert "the complete sweep" in summary
+    assert "one fault at each request" in summary
     assert "\n" not in summary
 
 

@@ -56,7 +56,7 @@ def test_a_correct_counter_passes_with_the_hint():
     assert plan_in(report) == "A1:kill"
     assert "Caller A was killed" in report
     assert RANGE in report
-    assert "the complete sweep" in passes(follows_the_hint(visit_once))
+    assert "one fault at each request" in passes(follows_the_hint(visit_once))
 
 
 @pytest.mark.slow
@@ -96,3 +96,24 @@ def test_a_killed_stream_handler_gets_no_hint():
     report = fails(election(count_votes), tables=[ITEMS, VOTES], faults=["kill"])
     assert "KILLED" in report
     assert RANGE not in report
+
+
+def loses_a_message(sim):
+    table.put_item(Item={"id": "inbox"})
+    sim.together(lambda: (table.delete_item(Key={"id": "inbox"}), table.put_item(Item={"id": "outbox"})))
+    assert read("inbox") or read("outbox")
+
+
+def charges_twice(sim):
+    if sim.together(add)[0].killed:
+        add()
+    assert visits() == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("test", [loses_a_message, charges_twice])
+def test_work_that_is_half_done_or_done_twice_gets_no_hint(test):
+    report = fails(test, faults=["kill"])
+    assert "KILLED" in report
+    assert RANGE not in report
+    assert RANGE not in fails(test, runner=Runner(plan_in(report)))

@@ -54,7 +54,7 @@ def test_only_a_lock_with_a_condition_protects_a_file(file):
     assert plan_in(report) == "undisturbed,aws"
     assert "the replay failed" in fails(appends(file), runner=Runner(plan_in(report)))
     corrected = appends(file, ConditionExpression="attribute_not_exists(id)")
-    assert "the complete sweep" in passes(corrected, faults=["hold", "kill"], runs=50)
+    assert "one fault at each request" in passes(corrected, faults=["hold", "kill"], runs=50)
 
 
 def test_the_sweep_holds_a_request_to_s3(file):

@@ -64,7 +64,7 @@ def search(run):
 
 def test_random_runs_follow_the_sweep_by_default():
     summary = search(lambda choices: record_of(RunPlan(seed=choices.seed), ["PutItem"]))
-    assert summary.startswith("passed 54 runs: the complete sweep and 50 random runs")
+    assert summary.startswith("passed 54 runs: one fault at each request, and 50 random runs")
 
 
 def test_a_failure_that_does_not_repeat_is_not_reported_as_a_bug():

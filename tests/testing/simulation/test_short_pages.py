@@ -109,6 +109,6 @@ def test_an_unread_page_fails_on_request(run):
 
 @pytest.mark.slow
 def test_a_small_limit_stays_whole_if_the_code_looks_at_the_cursor():
-    assert "not tried: short_pages" in passes(
+    assert "short_pages" not in passes(
         lambda sim: counts(page_for_a_browser, sim), faults=["short_pages", "kill"], runs=6
     )

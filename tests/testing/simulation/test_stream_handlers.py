@@ -60,7 +60,7 @@ def test_the_search_tells_an_idempotent_handler_from_one_that_counts_twice(nodes
     token = "A2:kill,lazy" if nodes == 1 else "A2:kill"
     assert plan_in(fails(election(count), faults=["kill"], nodes=nodes)) == token
     faults = {"faults": ["crash", "partition"], "runs": 22} if nodes == 3 else {}
-    assert "the complete sweep" in passes(election(count_once), nodes=nodes, **faults)
+    assert "one fault at each request" in passes(election(count_once), nodes=nodes, **faults)
 
 
 @pytest.mark.slow
@@ -251,3 +251,16 @@ def test_on_failure_gets_no_faults():
         assert read("counter")
 
     assert "no request fits" in passes(test, Runner("A1:kill"))
+
+
+@pytest.mark.slow
+def test_a_bug_that_needs_only_another_order_is_found_early_and_without_faults():
+    def test(sim):
+        records = []
+        sim.trigger("votes", lambda event: records.extend(event["Records"]))
+        sim.together(vote("a", "b"))
+        assert not ids(records).startswith("b")
+
+    report = fails(test)
+    assert int(report.partition("simulate: run ")[2].split()[0]) <= 12
+    assert "failed without any fault" in report

@@ -95,7 +95,10 @@ def test_the_next_run_tries_the_last_failure_first(bugs):
 def test_the_corrections_pass_the_complete_sweep(bugs, which, count):
     status, output = run_pytest(bugs[0], "-k", f"corrected and {which}")
     assert status == 0, output
-    assert output.count("the complete sweep and 50 random runs; faults tried: hold ") == count
+    assert (
+        output.count("request, and 50 random runs; stalls of up to 40 s (hold_s); faults tried: hold ")
+        == count
+    )
 
 
 @pytest.mark.parametrize(

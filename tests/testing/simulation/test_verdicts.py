@@ -27,8 +27,7 @@ def test_a_pass_counts_its_runs_and_faults():
     calls = []
     summary = passes(lambda sim: calls.append(one_put(sim)), faults=["kill", "stale_reads"], runs=4)
     assert summary == (
-        "passed 4 runs: the complete sweep and 0 random runs; faults tried: kill 2; not tried: stale_reads"
-        "; 3 successful writes"
+        "passed 4 runs: one fault at each request, and 0 random runs; faults tried: kill 2; 3 successful writes"
     )
     assert len(calls) == 4
 

@@ -76,4 +76,4 @@ def test_the_sweep_disturbs_each_step_of_a_polling_loop():
 @pytest.mark.slow
 def test_the_sweep_does_not_grow_with_the_rounds_of_a_polling_loop():
     summary = passes(lambda sim: sim.together(lambda: poll_in_three_steps(6)), faults=["kill"], runs=11)
-    assert "the complete sweep" in summary
+    assert "one fault at each request" in summary

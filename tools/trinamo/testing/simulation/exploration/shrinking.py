@@ -6,9 +6,9 @@ from typing import Final
 
 from trinamo.testing.simulation.plans import FaultKind, RunPlan
 from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.stream_order import swapping_seeds
 
 RUNS_MAX: Final = 100
-ORDER_SEEDS: Final = range(1, 11)  # each swaps the stream records of two items with a chance of a quarter
 
 
 def shrink(
@@ -42,9 +42,9 @@ def _without_pause(plan: RunPlan, kinds: Collection[FaultKind]) -> Iterator[RunP
 def _in_other_orders(failed: RunRecord) -> Iterator[RunPlan]:
     """Yield plans with fewer faults and other seeds. A fault may only have shifted the draws that order stream records."""
     plan = failed.plan
-    if plan.seed and plan.faults and failed.has_stream_order:
+    if plan.seed and plan.faults:
         fewer = [(), *(plan.faults[:at] + plan.faults[at + 1 :] for at in range(len(plan.faults)))]
-        for faults, seed in product(fewer, ORDER_SEEDS):
+        for faults, seed in product(fewer, swapping_seeds(failed.stream_reads)):
             yield plan._replace(faults=faults, seed=seed)
 
 

@@ -8,7 +8,7 @@
 
 import copy
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from random import Random
@@ -19,6 +19,7 @@ import attrs
 from trinamo.findings.text import counted
 from trinamo.server.triggers.functions import TIMEOUT_S, LambdaContext, name_of, takes_context
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
+from trinamo.testing.simulation.stream_order import batches
 from trinamo.testing.simulation.streams.reader import StreamCursor
 from trinamo.testing.simulation.verdicts.endings import shown
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld
@@ -55,8 +56,8 @@ class Poller:
     """Whether a thread is in `run`. `RunTriggers` sets it when it starts that thread."""
     is_reporting: bool = False
     """Whether `on_failure` is running. It stands for a destination of Lambda, so it gets no faults."""
-    has_order: bool = False
-    """Whether one read has had the records of several items, whose order a seed can change."""
+    reads: list[list[str]] = attrs.Factory(list)
+    """For each read of a shard, the items of its records."""
     call: Strand | None = None
     """The latest call of the handler."""
 
@@ -71,8 +72,8 @@ class Poller:
             self.has_news = False
             for shard, records in self.cursor.read().items():
                 wanted = [each for each in records if mapping.matches(lambda_record(each, self.cursor.arn))]
-                self.has_order |= len(set(map(_item_of, wanted))) > 1
-                for batch in _batches(wanted, mapping.batch_size, self._random):
+                self.reads.append([_item_of(each) for each in wanted])
+                for batch in batches(wanted, _item_of, mapping.batch_size, self._random):
                     self._deliver(shard, Delivery(mapping, batch))
         self.is_busy = False
 
@@ -166,18 +167,6 @@ def _sleep(seconds: float) -> None:
 
 def _item_of(record: Record) -> str:
     return repr(sorted(record["dynamodb"]["Keys"].items()))
-
-
-def _batches(records: Sequence[Record], size: int, random: Random | None) -> Iterator[Sequence[Record]]:
-    """With `random`, the items are spread over two shards, and a batch may have a single record."""
-    shards: list[list[Record]] = [list(records)]
-    if random is not None:
-        shards, size = [[], []], random.choice((1, size))
-        shard_of: dict[str, list[Record]] = {}
-        for record in records:
-            shard_of.setdefault(_item_of(record), random.choice(shards)).append(record)
-    for shard in shards:
-        yield from (shard[at : at + size] for at in range(0, len(shard), size))
 
 
 def _arrival(records: Sequence[Record], *, is_repeat: bool) -> str:

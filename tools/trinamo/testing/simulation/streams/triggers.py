@@ -3,7 +3,6 @@
 from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
-from random import Random
 from typing import Any, Final
 
 import attrs
@@ -15,6 +14,7 @@ from trinamo.testing.simulation.cluster import RunCluster
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.requests.delivery import TTL_DELAY_S
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
+from trinamo.testing.simulation.stream_order import random_of
 from trinamo.testing.simulation.streams.poller import LAG_S, NoteEnding, Poller
 from trinamo.testing.simulation.streams.reader import StreamCursor
 from trinamo.testing.simulation.verdicts.unread_errors import RaisedError
@@ -66,7 +66,7 @@ class RunTriggers:
         self, name: str, declared: TriggerDeclaration, cursor: StreamCursor, late_s: float
     ) -> SimulatedTrigger:
         trigger, seed = SimulatedTrigger(name), self._record.plan.seed
-        random = Random(f"{seed}/batches/{name}") if seed else None
+        random = random_of(seed, name)
         poller = self.pollers[name] = Poller(
             trigger, declared, cursor, self._world, self._note, late_s, random
         )
