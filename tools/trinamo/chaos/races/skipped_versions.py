@@ -24,13 +24,19 @@ def with_lost_data(call: ExaminedCall, verdict: Verdict, checks: Iterable[Check]
     names = _differing(call, verdict) if verdict.confirmed else set()
     if not names or not all(map(_is_version, names)):
         return verdict
+    best = None
     for check in (each for each in checks if each.request.site == verdict.request.site):
         with suppress(Abandoned):  # the race is a fact, even without the better example
             lost = yield from check.experiment()
-            if lost and any(lost.strength) and _shows_data(call, lost):
-                text = f"{lost.text}. In another run, two callers stored the same {min(names)}"
-                return attrs.evolve(verdict, text=text, compared=lost.compared)
-    return verdict
+            if lost and _shows_data(call, lost):
+                if any(lost.strength):
+                    best = lost
+                    break
+                best = best or lost  # its attribute may be constant, so a later check may do better
+    if best is None:
+        return verdict
+    text = f"{best.text}. In another run, two callers stored the same {min(names)}"
+    return attrs.evolve(verdict, text=text, compared=best.compared)
 
 
 def _is_version(name: str) -> bool:
