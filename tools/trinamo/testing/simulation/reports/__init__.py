@@ -7,7 +7,7 @@ a *summary* says how many runs and faults were tried, and what could not be test
     report        the note on a failure, and the summary of a pass
     timeline      the rows of a failed run
     changes       the attributes that the timeline shows first
-    write_order   the order in which the writes of one instant have taken effect
+    write_order   the order in which the requests of one instant have taken effect
     untested      what a pass could not test
     orphans       the requests that belong to no caller
     progress      the progress of a long search
