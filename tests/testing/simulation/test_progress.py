@@ -33,7 +33,7 @@ def test_seconds_cut_a_search_short(seconds_per_run, capsys):
 @pytest.mark.slow
 def test_seconds_cut_the_random_runs_short(seconds_per_run):
     summary = passes(seconds_per_run, faults=[], seconds=20)
-    assert "one fault at each request, and 3 random runs" in summary
+    assert "runs: 3 random runs" in summary
     assert "CUT THE SEARCH SHORT" in summary
 
 
