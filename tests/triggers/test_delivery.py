@@ -86,6 +86,13 @@ def test_progress_restores_the_retries() -> None:
     assert numbers(given_up.records) == [2, 3]
 
 
+def test_a_split_at_a_reported_failure_uses_no_retry() -> None:
+    mapping = EventSourceMapping(retries_max=0, bisect_on_error=True, report_failures=True)
+    calls, (given_up,) = run(mapping, 6, lambda part: name(2) if 2 in part else True)
+    assert calls == [[0, 1, 2, 3, 4, 5], [2, 3, 4, 5], [2, 3], [2], [3], [4, 5]]
+    assert (numbers(given_up.records), given_up.calls) == ([2], 1)
+
+
 def test_a_reported_failure_of_an_unknown_record_fails_the_batch() -> None:
     calls, _ = run(EventSourceMapping(), 2, lambda part: name(77), calls_max=3)
     assert calls == [[0, 1]] * 3
@@ -131,5 +138,5 @@ def test_every_record_is_processed_or_discarded_once_and_in_order(
     assert sorted(taken + given_up) == list(range(count))
     assert taken == sorted(taken)
     assert given_up == sorted(given_up)
-    if bisect and not report:
+    if bisect:
         assert set(given_up) == {number for number in bad if number < count}

@@ -28,6 +28,13 @@ def test_an_event_has_the_stream_arn_and_lower_case_identity() -> None:
     }
 
 
+def test_only_the_event_has_the_creation_time_as_a_float() -> None:
+    original = record(7)
+    (made,) = lambda_event([original], ARN)["Records"]
+    assert repr(made["dynamodb"]["ApproximateCreationDateTime"]) == "1767225607.0"
+    assert repr(original["dynamodb"]["ApproximateCreationDateTime"]) == "1767225607"
+
+
 @pytest.mark.parametrize(
     ("reply", "first"),
     [
