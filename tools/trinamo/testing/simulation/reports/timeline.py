@@ -156,7 +156,7 @@ def _rejection(part: Access, response: dict[str, Any], changes: Changes) -> str:
     if left:
         key = changes.key(part) or untyped(part.attributes or {})
         return "UNPROCESSED" if any(key.items() <= untyped(each).items() for each in left) else ""
-    statements = response.get("Responses")
+    statements = response.get("Responses") or None  # the list is empty after a transaction of writes
     error = statements[part.position].get("Error") if isinstance(statements, list) else None
     return f"FAILS with {error['Code']}" if error else ""
 
