@@ -11,6 +11,7 @@ import pytest
 
 from client.aws import CONTAINER_TOKEN, Aws, serving_aws
 from trinamo.client import Client, Credentials, NoCredentials, connect
+from trinamo.client.aws.destination import at_url
 from trinamo.client.connection import endpoints
 from trinamo.client.environment import SystemEnvironment
 from trinamo.client.errors import DynamoError, OutcomeUnknown
@@ -96,6 +97,24 @@ def test_searches_have_their_own_endpoint(monkeypatch: pytest.MonkeyPatch) -> No
     )
     monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", "http://localhost:1")
     assert endpoints("eu-west-1")[2] == "http://localhost:1"
+
+
+@pytest.mark.parametrize(
+    ("url", "has_three_hosts"),
+    [
+        ("https://dynamodb.eu-west-1.amazonaws.com", True),
+        ("https://dynamodb.cn-north-1.amazonaws.com.cn/", True),
+        ("https://streams.dynamodb.eu-west-1.amazonaws.com", False),
+        ("https://vpce-1.dynamodb.eu-west-1.vpce.amazonaws.com", False),
+        ("https://dynamodb.eu-west-1.amazonaws.com:8443", False),
+        ("http://127.0.0.1:1", False),
+    ],
+)
+def test_only_the_url_of_a_region_implies_its_other_endpoints(url: str, has_three_hosts: bool) -> None:
+    destination = at_url(url, None, None, SystemEnvironment())  # it opens no connection
+    host = destination.tables.host
+    expected = (f"streams.{host}", f"search-{host}") if has_three_hosts else (host, host)
+    assert (destination.streams.host, destination.searches.host) == expected
 
 
 def test_a_wrong_secret_is_an_error(aws: Aws, backend: str) -> None:

@@ -66,11 +66,26 @@ def plain_endpoints(region: str, profile: Profile, *, configured: bool) -> Urls 
             return f"{setting} is set"
     if not tables and not _PLAIN_REGION.fullmatch(region):
         return f"{region} is not a Region of a standard AWS partition"
+    usual_tables, usual_streams, usual_searches = _usual_endpoints(region)
+    return tables or usual_tables, streams or usual_streams, tables or usual_searches
+
+
+def endpoints_at(url: str, host: str) -> Urls:
+    """Return the URLs that belong to one URL. Only a region's usual endpoint leaves streams and searches to other hosts."""
+    region = region_of_host(host)
+    if region is not None and _PLAIN_REGION.fullmatch(region):
+        usual = _usual_endpoints(region)
+        if url.rstrip("/") == usual[0]:
+            return usual
+    return url, url, url
+
+
+def _usual_endpoints(region: str) -> Urls:
     domain = f"{region}.amazonaws.com.cn" if region.startswith("cn-") else f"{region}.amazonaws.com"
     return (
-        tables or f"https://dynamodb.{domain}",
-        streams or f"https://streams.dynamodb.{domain}",
-        tables or f"https://search-dynamodb.{domain}",
+        f"https://dynamodb.{domain}",
+        f"https://streams.dynamodb.{domain}",
+        f"https://search-dynamodb.{domain}",
     )
 
 
