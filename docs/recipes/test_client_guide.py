@@ -24,7 +24,7 @@ async def use_a_plain_table(db):
     order = Order("ann", 2, "open", Decimal(5))
     await orders.put(order, condition=Attr("user").missing())
 
-    assert await orders.get({"user": "ann", "number": 2}, into=Order) == order
+    assert await orders.get({"user": "ann", "number": 2}, into=Order, consistent=True) == order
     assert await orders.get({"user": "bob", "number": 1}) is None
 
     item = await orders.update(
@@ -35,20 +35,22 @@ async def use_a_plain_table(db):
     )
     assert item["total"] == Decimal("11.95")
 
-    newest_first = orders.query((Key("user") == "ann") & (Key("number") >= 1), descending=True)
+    key_condition = (Key("user") == "ann") & (Key("number") >= 1)
+    newest_first = orders.query(key_condition, descending=True, consistent=True)
     assert [item["number"] async for item in newest_first] == [2, 1]
 
     open_orders = await orders.query(Key("status") == "open", index="by-status", into=Order).all()
-    assert open_orders == [order]
 
-    first = await orders.query(Key("user") == "ann").page(1)
-    second = await orders.query(Key("user") == "ann").page(1, start=first.token)
+    first = await orders.query(Key("user") == "ann", consistent=True).page(1)
+    second = await orders.query(Key("user") == "ann", consistent=True).page(1, start=first.token)
     assert [item["number"] for item in first.items + second.items] == [1, 2]
 
     async with db.transaction() as t:
         t.delete(orders, {"user": "ann", "number": 2}, condition=Attr("status") == "open")
         t.put(orders, Order("bob", 1, "open", Decimal(5)))
-    assert {(item["user"], item["number"]) async for item in orders.scan()} == {("ann", 1), ("bob", 1)}
+    keys = {(item["user"], item["number"]) async for item in orders.scan(consistent=True)}
+    assert keys == {("ann", 1), ("bob", 1)}
+    return open_orders
 
 
 @dataclass
@@ -70,13 +72,14 @@ async def use_entities(db):
         t.update(accounts, account, Add("cash", -purchase.total))
         t.put(purchases, purchase)
 
-    account = await accounts.get(user="ann")
+    account = await accounts.get(user="ann", consistent=True)
     assert account.cash == 70
-    assert await (accounts | purchases).query(user="ann").all() == [account, purchase]
+    assert await (accounts | purchases).query(user="ann", consistent=True).all() == [account, purchase]
 
 
 def test_a_plain_table(dynamodb):
-    asyncio.run(use_a_plain_table(dynamodb))
+    open_orders = asyncio.run(use_a_plain_table(dynamodb))
+    assert open_orders == [Order("ann", 2, "open", Decimal(5))]  # in settled mode, a GSI does not lag
 
 
 def test_entities(dynamodb):
