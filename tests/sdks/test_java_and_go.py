@@ -4,9 +4,12 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -29,6 +32,34 @@ class SkippedTest {
     @Test
     void aborts() {
         Assumptions.assumeTrue(new Orders(sandbox.enhanced).total("ada") > 0);
+    }
+}
+"""
+MORE_IN_GO = """package shop
+import ("os"; "testing")
+func TestThrottled(t *testing.T) {
+    box := sandbox(t)
+    control(t, "POST", "faults", map[string]any{"verb": "throttle", "count": 1, "sandbox": box.ID}, new(any))
+    if _, err := Total(t.Context(), box.Client, "bo"); err != nil { t.Fatal(err) }
+    var report struct{ Requests int }
+    if control(t, "GET", "sandboxes/"+box.ID, nil, &report); report.Requests != 2 { t.Fatal(report) }
+}
+func TestWrongFault(t *testing.T) { control(t, "POST", "faults", map[string]any{}, new(any)) }
+func TestKilled(t *testing.T) {
+    sandbox(t)
+    os.WriteFile("../url", []byte(os.Getenv("TRINAMO_URL")), 0o600)
+    self, _ := os.FindProcess(os.Getpid())
+    self.Kill()
+    select {}
+}
+"""
+KILLED_IN_JAVA = """package shop;
+import java.nio.file.*;
+class ZKilledTest {
+    @org.junit.jupiter.api.Test
+    void halts() throws Exception {
+        Files.writeString(Path.of("url"), Sandbox.getenv("TRINAMO_URL"));
+        Runtime.getRuntime().halt(9);
     }
 }
 """
@@ -100,3 +131,79 @@ def test_mvn_test_passes_and_chaos_names_the_test_the_request_and_the_line(tmp_p
     test, path = "OrdersTest > totalAddsAllOrders()", "src/main/java/shop/Orders.java"
     only = "--chaos-only", "short_pages"  # each execution starts two JVMs
     assert_finds_the_unread_page(project, ["mvn", "-B", "test"], test, path, "table.query(", only)
+
+
+@pytest.mark.slow
+@needs("go")
+def test_the_cache_of_go_skips_no_package_and_the_users_godebug_is_kept(tmp_path):
+    (tmp_path / "go.mod").write_text("module example.com/early\n\ngo 1.25\n")
+    (tmp_path / "early_test.go").write_text(
+        'package early\nimport ("os"; "testing")\nvar debug = os.Getenv("GODEBUG")\n'
+        "func TestEarly(t *testing.T) { t.Log(debug) }\n"
+    )
+    command = "env", "GODEBUG=panicnil=1", "trinamo", "run", "--", "go", "test", "-v", "./..."
+    for _ in range(2):
+        status, output = plain(tmp_path, *command)
+        assert (status, "(cached)" in output, "panicnil=1," in output) == (0, False, True), output
+
+
+def plain(project, *command, has_trinamo=True):
+    """Run a command without `trinamo run`. Return its exit status and its output."""
+    folders = [each for each in os.get_exec_path() if not shutil.which("trinamo", path=each)]
+    path = os.pathsep.join([str(Path(sys.executable).parent)] * has_trinamo + folders)
+    ended = subprocess.run(
+        command,
+        cwd=project,
+        env=os.environ | FAST_BUILDS | {"PATH": path, "AWS_EC2_METADATA_DISABLED": "true"},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=900,
+        check=False,
+    )
+    return ended.returncode, ended.stdout
+
+
+def assert_the_server_ends(project):
+    """Wait until the server refuses connections. The killed test has written its URL."""
+    url = urlsplit((project / "url").read_text())
+    with suppress(ConnectionError):
+        for _ in range(3):  # a server that stays may close an idle connection
+            with socket.create_connection((url.hostname, url.port), timeout=60) as connection:
+                assert connection.recv(1) == b""
+        pytest.fail("the server still accepts connections")
+
+
+@pytest.mark.slow
+@needs("go")
+def test_plain_go_test_starts_a_server_that_ends_even_after_a_kill(tmp_path):
+    project = shutil.copytree(DOCS / "examples/go", tmp_path / "go")
+    package = project / "orders"  # the template is above the package
+    package.mkdir()
+    for source in project.glob("*.go"):
+        source.rename(package / source.name)
+    (package / "more_test.go").write_text(MORE_IN_GO)
+    status, output = plain(project, "go", "test", "./...", "-run", "Total|Throttled")
+    assert status == 0, output
+    status, output = plain(project, "go", "test", "./...", "-run", "WrongFault|Killed")
+    assert "signal: killed" in output
+    assert re.search(r"400 Bad Request: .*verb", output), output
+    assert_the_server_ends(project)
+    status, output = plain(project, "go", "test", "./...", "-run", "Zero", has_trinamo=False)
+    assert (status, "pipx install" in output) == (1, True), output
+    (project / "template.yaml").write_text("Resources: [")
+    status, output = plain(project, "go", "test", "./...", "-run", "Total|Throttled")
+    assert (status, "trinamo did not start" in output, "template.yaml" in output) == (1, True, True), output
+
+
+@pytest.mark.slow
+@needs("java")
+def test_plain_mvn_test_starts_a_server_that_ends_even_after_a_kill(tmp_path):
+    project = shutil.copytree(DOCS / "examples/java", tmp_path / "java")
+    (project / "src/test/java/shop/ZKilledTest.java").write_text(KILLED_IN_JAVA)
+    _, output = plain(project, "mvn", "-B", "test", "-Dsurefire.runOrder=alphabetical")
+    assert re.search(r"Tests run: 2, Failures: 0, Errors: 0, .*OrdersTest", output), output
+    assert "Process Exit Code: 9" in output
+    assert_the_server_ends(project)
+    status, output = plain(project, "mvn", "-B", "surefire:test", "-Dtest=OrdersTest", has_trinamo=False)
+    assert (status, "pipx install" in output) == (1, True), output

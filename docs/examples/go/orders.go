@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 )
 
-var table = aws.String(os.Getenv("ORDERS_TABLE"))
+func table() *string { return aws.String(os.Getenv("ORDERS_TABLE")) }
 
 type Order struct {
 	Customer string `dynamodbav:"customer"`
@@ -22,7 +22,7 @@ type Order struct {
 func Place(ctx context.Context, db *dynamodb.Client, order Order) error {
 	item, err := attributevalue.MarshalMap(order)
 	if err == nil {
-		_, err = db.PutItem(ctx, &dynamodb.PutItemInput{TableName: table, Item: item})
+		_, err = db.PutItem(ctx, &dynamodb.PutItemInput{TableName: table(), Item: item})
 	}
 	return err
 }
@@ -30,7 +30,7 @@ func Place(ctx context.Context, db *dynamodb.Client, order Order) error {
 // Total reads only the first page of the orders.
 func Total(ctx context.Context, db *dynamodb.Client, customer string) (int, error) {
 	page, err := db.Query(ctx, &dynamodb.QueryInput{
-		TableName:                 table,
+		TableName:                 table(),
 		ConsistentRead:            aws.Bool(true),
 		KeyConditionExpression:    aws.String("customer = :c"),
 		ExpressionAttributeValues: map[string]types.AttributeValue{":c": &types.AttributeValueMemberS{Value: customer}},

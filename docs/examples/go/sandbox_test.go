@@ -1,16 +1,26 @@
 package shop
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 )
+
+// templateFile has the tables if no `trinamo run` is around the tests. It is in the package's folder, or above it.
+const templateFile = "template.yaml"
 
 // box is a client with its own copy of the tables. A fault names it by its ID.
 type box struct {
@@ -20,9 +30,11 @@ type box struct {
 
 // sandbox returns a box that ends with the test.
 func sandbox(t *testing.T) box {
-	if os.Getenv("TRINAMO_RUN") == "" { // reading it also keeps `go test` from caching the result
-		t.Fatal("run the tests with: trinamo run --init template.yaml -- go test ./...")
+	t.Helper()
+	if trinamoError != nil {
+		t.Fatal(trinamoError)
 	}
+	templateFolder() // Go's test cache then depends on the template
 	var box box
 	control(t, "POST", "sandboxes", map[string]any{"name": t.Name()}, &box)
 	t.Cleanup(func() {
@@ -44,6 +56,7 @@ func sandbox(t *testing.T) box {
 
 // control sends a request to Trinamo's control API.
 func control(t *testing.T, method, path string, body, result any) {
+	t.Helper()
 	text, _ := json.Marshal(body)
 	request, _ := http.NewRequest(method, os.Getenv("TRINAMO_URL")+"/_trinamo/"+path, bytes.NewReader(text))
 	request.Header.Set("Content-Type", "application/json")
@@ -52,7 +65,86 @@ func control(t *testing.T, method, path string, body, result any) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK || json.NewDecoder(response.Body).Decode(result) != nil {
-		t.Fatalf("%s %s: %s", method, path, response.Status)
+	text, _ = io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK || json.Unmarshal(text, result) != nil {
+		t.Fatalf("%s %s: %s: %s", method, path, response.Status, text)
+	}
+}
+
+var (
+	trinamoError error
+	trinamoRun   *exec.Cmd // keeps the pipe to the server open
+)
+
+const trinamoMarker = "trinamo-environment"
+
+func init() {
+	if len(os.Args) == 2 && os.Args[1] == trinamoMarker { // this is the copy that startTrinamo runs
+		environment, _ := json.Marshal(os.Environ())
+		fmt.Printf("\n%s%s\n", trinamoMarker, environment)
+		io.Copy(io.Discard, os.Stdin)
+		os.Exit(0)
+	}
+	if os.Getenv("TRINAMO_RUN") == "" {
+		trinamoError = startTrinamo()
+	}
+}
+
+// startTrinamo runs a copy of this program under `trinamo run`, and takes over its environment. The copy waits for the end of
+// its input. The system closes that pipe even if the tests are killed, so no process stays behind.
+func startTrinamo() error {
+	folder, err := templateFolder()
+	if err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	trinamoRun = exec.Command("trinamo", "run", "--init", templateFile, "--", self, trinamoMarker)
+	trinamoRun.Dir = folder
+	_, inputError := trinamoRun.StdinPipe()
+	output, outputError := trinamoRun.StdoutPipe()
+	trinamoRun.Stderr = trinamoRun.Stdout
+	if err := errors.Join(inputError, outputError, trinamoRun.Start()); err != nil {
+		return fmt.Errorf("%w\ninstall it with `pipx install path/to/trinamo` (a clone), and run `pipx ensurepath`", err)
+	}
+	reader, printed := bufio.NewReader(output), ""
+	for {
+		line, err := reader.ReadString('\n')
+		if err != nil {
+			return fmt.Errorf("trinamo did not start (%v):\n%s", trinamoRun.Wait(), printed+line)
+		}
+		if text, found := strings.CutPrefix(line, trinamoMarker); found {
+			fmt.Fprint(os.Stderr, strings.TrimSuffix(printed, "\n")) // notes about the template
+			go io.Copy(os.Stderr, reader)
+			return setEnvironment(text)
+		}
+		printed += line
+	}
+}
+
+func setEnvironment(text string) error {
+	var variables []string
+	if err := json.Unmarshal([]byte(text), &variables); err != nil {
+		return err
+	}
+	os.Clearenv() // `trinamo run` also removes variables, such as AWS_PROFILE
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		os.Setenv(name, value)
+	}
+	return nil
+}
+
+func templateFolder() (string, error) {
+	folder, _ := os.Getwd()
+	for ; ; folder = filepath.Dir(folder) {
+		if _, err := os.Stat(filepath.Join(folder, templateFile)); err == nil {
+			return folder, nil
+		}
+		if folder == filepath.Dir(folder) {
+			return "", fmt.Errorf("found no %s; correct the constant templateFile in sandbox_test.go", templateFile)
+		}
 	}
 }

@@ -9,7 +9,11 @@ public class Orders {
     private final DynamoDbTable<Order> table;
 
     public Orders(DynamoDbEnhancedClient client) {
-        table = client.table(System.getenv("ORDERS_TABLE"), TableSchema.fromBean(Order.class));
+        this(client, System.getenv("ORDERS_TABLE"));
+    }
+
+    public Orders(DynamoDbEnhancedClient client, String tableName) {
+        table = client.table(tableName, TableSchema.fromBean(Order.class));
     }
 
     public void place(String customer, String id, int cents) {

@@ -11,7 +11,7 @@ class OrdersTest {
 
     @Test
     void totalAddsAllOrders() {
-        var orders = new Orders(sandbox.enhanced);
+        var orders = new Orders(sandbox.enhanced, Sandbox.getenv("ORDERS_TABLE"));
         orders.place("ada", "1", 300);
         orders.place("ada", "2", 450);
         assertEquals(750, orders.total("ada"));
@@ -19,6 +19,6 @@ class OrdersTest {
 
     @Test
     void totalStartsAtZero() {
-        assertEquals(0, new Orders(sandbox.enhanced).total("ada"));
+        assertEquals(0, new Orders(sandbox.enhanced, Sandbox.getenv("ORDERS_TABLE")).total("ada"));
     }
 }
