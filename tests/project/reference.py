@@ -17,6 +17,7 @@ import click
 
 from project import api_pages, fault_tools, variables
 from project.api_pages import names
+from project.levels import LEVELS
 from project.public_surface import control_routes
 from trinamo.advice.findings import Rule
 from trinamo.chaos.remedies.choice import CASES
@@ -228,7 +229,7 @@ def example(function: str) -> str:
 
 def explained(kind: str) -> Iterator[str]:
     explanation = KINDS[kind]
-    yield from (f"### {kind}", explanation.why, f"**Fix:** {explanation.fix}")
+    yield from (f"### {kind}", explanation.why, f"**Level:** {LEVELS[kind]}", f"**Fix:** {explanation.fix}")
     if explanation.for_partiql:
         yield f"**PartiQL:** {' '.join(explanation.for_partiql)}"
     if kind in EXAMPLES:
