@@ -144,6 +144,12 @@ def test_a_coroutine_of_a_trigger_is_routed(kind, dynamodb_cluster):
 @every_client
 @notes
 def test_this_one_wants_the_dev_cluster(kind):
+    assert ids(AT_IMPORT[kind], "drafts") == ["work"]
+
+
+@every_client
+@notes
+def test_a_wrong_assertion_gets_no_hint(kind):
     assert ids(AT_IMPORT[kind], "notes") == ["work"]
 """
 
@@ -154,7 +160,7 @@ def test_requests_reach_the_cluster_and_a_failure_names_their_endpoint(run, serv
         port = str(stopped.getsockname()[1])
     urls = {"HTTP": f"http://127.0.0.1:{port}", "TCP": f"tcp://127.0.0.1:{port}"}
     printed = run(ROUTED, f"-odynamodb_other_endpoints={listed}", STOPPED=port, **urls)
-    assert "3 failed, 17 passed in" in printed, printed
+    assert "6 failed, 17 passed in" in printed, printed
     for url, count in (server.url, 2), (server.tcp_url, 1):
         assert printed.count(f"Requests for {url} went to the tests' cluster") == count
     assert printed.count("dynamodb_other_endpoints") == 3

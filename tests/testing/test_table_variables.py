@@ -138,3 +138,63 @@ def test_a_project_may_replace_the_environment_with_a_dict_before_the_run_begins
     write(tmp_path, {"own_environment.py": own, "test_a.py": "def test_a(dynamodb_url): pass"})
     printed = pytest_run(tmp_path, "-p", "own_environment")
     assert "1 passed" in printed, printed
+
+
+def test_a_missing_parameter_names_the_setting_and_the_file_that_has_it(tmp_path):
+    samconfig = '[default.deploy.parameters]\nparameter_overrides = "Stage=qa"\n'
+    marked = '@pytest.mark.dynamodb(tables=["template.yaml"])\ndef test_a(): pass'
+    files = {"template.yaml": TEMPLATE.replace(", Default: dev", ""), "samconfig.toml": samconfig}
+    write(tmp_path, files | {"test_a.py": f"import pytest\n{marked}"})
+    for flags in [TABLES], [TABLES, VARIABLES]:
+        printed = pytest_run(tmp_path, *flags)
+        assert "(add Stage=… to the setting dynamodb_parameters)" in printed, printed
+        assert "samconfig.toml has a value for it, but is not used" in printed
+    assert '(parameters={"Stage": "…"})' in pytest_run(tmp_path)
+
+
+STAGED = """
+service: desk
+provider:
+  name: aws
+  region: eu-west-1
+  stage: ${env:STAGE, 'dev'}
+  environment: {TABLE_NAME: !Ref Tickets, TABLE_ARN: !GetAtt Tickets.Arn, LEVEL: info, THEME: dark}
+resources:
+  Resources:
+    Tickets:
+      Type: AWS::DynamoDB::Table
+      Properties:
+        TableName: tickets-${sls:stage}
+        BillingMode: PAY_PER_REQUEST
+        AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+        KeySchema: [{AttributeName: id, KeyType: HASH}]
+"""
+SETS_STAGE = 'import os\nos.environ["STAGE"] = "qa"\n'
+
+
+def run_staged(tmp_path, files, **variables):
+    write(tmp_path, SAM_PROJECT | {"serverless.yml": STAGED} | files)
+    return pytest_run(tmp_path, "-odynamodb_tables=serverless.yml", VARIABLES, **variables)
+
+
+def test_the_variables_follow_a_stage_of_conftest_in_any_region(tmp_path):
+    plain = 'import app\ndef test_wrong():\n    assert app.tickets.scan()["Count"] == 1'
+    printed = run_staged(tmp_path, {"conftest.py": SETS_STAGE, "tests/test_plain.py": plain})
+    assert "1 failed, 2 passed" in printed, printed
+    assert "assert 0 == 1" in printed
+    assert "dynamodb_" not in printed
+    assert "--dynamodb-seed" not in printed
+
+
+def test_a_variable_that_named_no_table_is_explained(tmp_path):
+    printed = run_staged(tmp_path, {"conftest.py": f"{SETS_STAGE}import app"})
+    assert "set TABLE_NAME for the table tickets-dev, but the environment changed later" in printed, printed
+    printed = run_staged(tmp_path, {"conftest.py": ""}, TABLE_NAME="tickets-prod")
+    assert "TABLE_NAME names tickets-prod, but the template's table is tickets-dev" in printed, printed
+
+
+def test_another_variable_of_the_template_is_explained(tmp_path):
+    tests = 'import os\ndef test_a(): os.environ["LEVEL"]\ndef test_b(): os.environ["UNDECLARED"]'
+    printed = run_staged(tmp_path, {"tests/test_app.py": tests})
+    assert printed.count("your template gives") == 1, printed
+    assert 'os.environ.setdefault("LEVEL", …). Its other variables without a value: THEME' in printed

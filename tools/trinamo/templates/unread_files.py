@@ -10,6 +10,7 @@ from typing import Final
 
 from trinamo.templates import cdk
 from trinamo.templates.accounting import shortened
+from trinamo.templates.callers import Caller
 
 HAS_TABLES: Final = "name such a file, or its directory, to have it read"
 """The end of the note about files with tables."""
@@ -36,7 +37,7 @@ _ITEMS: Final = re.compile(rb'[^"]*+(?:"\w++"[\s\d:,]*+)*?"Items?"[\s:\[{]++"[^"
 """The beginning of a page of Scan, or of a line of an export."""
 
 
-def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
+def unread_files(directory: Path, read: Collection[Path], caller: Caller = Caller.COMMAND) -> Iterator[str]:
     """Yield at most one note for each kind of file. `read` has the resolved paths of the files and directories that were read."""
 
     def note(paths: list[Path], reason: str) -> Iterator[str]:
@@ -55,7 +56,7 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     below = [path for path in below if path.resolve() not in read]
     items = set(filter(_has_items, below))
     yield from note([path for path in below if path in items], "`trinamo import` reads such items")
-    yield from note(list(filter(_has_parameters, below)), "give such values with --parameter")
+    yield from note(list(filter(_has_parameters, below)), f"give such values with {caller.parameters}")
     if not any(path.suffix == ".tfvars" for path in read):  # else the others are for other environments
         yield from note(list(filter(_has_variables, below)), "name such a file too, to have its values used")
     tables = [path for path in below if path not in items and _has_table(path)]

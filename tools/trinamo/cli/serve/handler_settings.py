@@ -18,7 +18,7 @@ from trinamo.server.init.tables import InitialTable
 from trinamo.server.launch.hints import SERVICE_IDS, endpoint_variable
 from trinamo.server.triggers.functions import LocalHandler
 from trinamo.templates.environments import names_and_arns
-from trinamo.templates.reading import DeclaredFunction, advice, text_of
+from trinamo.templates.reading import DeclaredFunction, text_of
 from trinamo.templates.survey import UNREADABLE, cause_of
 
 _TIME_ZONE: Final = {"TZ": "UTC"}  # Lambda's
@@ -119,7 +119,7 @@ def _variables(
             # The value is not shown, because its other parts may be secrets.
             notes.append(
                 f"{source}: the variable {variable} of {name} has a stand-in for {unknown[0]}, "
-                f"which is only known on AWS: set {variable} in the shell, or {advice(unknown[0])}"
+                f"which is only known on AWS: set {variable} in the shell, or {function.reading.advice(unknown[0])}"
             )
         # A service may export the URL of a deployed API, which projects replace in the shell.
         is_replaceable = is_stand_in or function.reading.service_imports > imports

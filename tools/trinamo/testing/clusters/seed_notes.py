@@ -14,6 +14,8 @@ class SeedNotes(NamedTuple):
     add_to_summary: Callable[[str], None] | None = None
     other_types: Collection[str] = ()
     """The columns whose types come from the settings. They may be meant for other seeds, so their absence gets no note."""
+    is_for_settings: bool = False
+    """Whether the files are those of pytest's settings, so that a message names a setting and not an argument."""
 
     def tell(self, notes: Iterable[str], no_echo: Collection[str]) -> None:
         """Show notes, but hide the values in `no_echo`, which are those of a template's NoEcho parameters."""

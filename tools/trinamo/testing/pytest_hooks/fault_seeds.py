@@ -26,6 +26,7 @@ class FaultSeeds:
         extensions.on_start.append(self._attach)
         self._extensions = extensions
         self._owner, self._numbers = "", count()
+        self.has_drawn = False
 
     def pytest_configure(self, config: pytest.Config) -> None:
         """conftest.py may have set the option meanwhile."""
@@ -63,4 +64,5 @@ class FaultSeeds:
         cluster.injector.faults.draw_seed = self._draw
 
     def _draw(self) -> int:
+        self.has_drawn = True
         return random.Random(f"{self._extensions.seed} {self._owner!a} {next(self._numbers)}").getrandbits(32)
