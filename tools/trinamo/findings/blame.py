@@ -13,6 +13,18 @@ unless one of these cases applies:
     a shared read         `book` and `cancel` act on stale results of `load`     in `book`, and in `cancel`
 
 The first four cases follow from one finding (`depth_of`). The last three need the other findings of the run (`Blame`).
+
+These count as one bug:
+
+* A race, a stale read or a lagging GSI of one read, with any number of writes.
+* A write that both a duplicate record and a lost response repeat. The finding has the kind `duplicate_records`.
+* A handler that hides the errors of any number of requests.
+* Usually, a helper that drops a cursor or unprocessed items.
+* A table's writes of a TTL attribute that the template does not enable. The finding names the first write.
+
+A shared helper can also have a finding for each caller, for example if its callers need different changes to a template. A
+handler in a `for` loop hides the error, unless the loop can end when the request succeeds, or the function later raises the
+collected failures. A handler in a `while` loop counts as a retry.
 """
 
 import re

@@ -1,6 +1,9 @@
 """Since which release a finding is confirmed, and how earlier releases have said that.
 
 A baseline's advice hides a confirmed finding only if the baseline is older than that release.
+
+The finding's `confirmed_since` is compared with the baseline's `written_by`. Baselines up to 0.17 have three keys in its
+place, which are still written.
 """
 
 from typing import Final

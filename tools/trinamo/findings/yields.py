@@ -2,6 +2,8 @@
 
 The grades are model-labelled. They cover fifteen projects with version 0.5, and twelve with 0.16 or 0.17. Advice that was
 latent, tolerated, harmless or false counts as not real.
+
+Advice with a `cost` comes last.
 """
 
 from typing import Final, NamedTuple

@@ -2,6 +2,13 @@
 
 A test fills a cache with `expires = 1800000600`. After a stale read, a repeat fills it again with 1800000601. That is the
 same outcome, as it would be within one second. A lease that moves by 30 seconds is another outcome.
+
+A time has only shifted in these cases:
+
+* Runs of one plan differ in it by whole seconds, and the compared runs differ by less than ten.
+* Only one run writes the item, and it sets the time less than ten seconds later. If the code computes the time, and repeats
+  the write that its read has missed, any later time counts. An argument that a stale read lets the call store is no shift.
+* A race leaves the items of the order with B first, except for times that the other order gives, such as `created_at`.
 """
 
 from collections.abc import Iterator, Sequence

@@ -2,6 +2,10 @@
 
 Chaos sees results, tables, messages and some objects. Code may also keep a remainder in a file, a cache or a private field. So a
 remainder is dropped for certain only if the code has never taken it from the response. The adapter reports that in `Result.taken`.
+
+Before it confirms such a finding, pytest makes one more run, in which the response notes what the code reads. That run
+misses a read only if a native library takes the cursor without failing or converting it to text, or if the code hides that
+failure.
 """
 
 import attrs

@@ -2,6 +2,8 @@
 
 A real second caller would change the version, and so make A's write fail. A rival does not. Without these checks, a rival
 would show races in code that its lock makes correct.
+
+If a real second call proves the lock, and no other code bypasses it, there is no finding.
 """
 
 from enum import Enum, auto

@@ -8,4 +8,15 @@
 
 A special remedy needs evidence that it applies. Without that, the fix is the general one, which is always correct.
 The texts are in `findings/fixes.py`. Of its sibling packages it may import `pages`, `races` and `records`.
+
+A fix has at most four sentences. For a race, the call also runs twice in a row, which shows whether it has a check, and
+whether it adds to a value. No test shows intent: a plain create and a lease send the same requests. So such programs share a
+case, and its text has a condition that the reader can check.
+
+A report that advises a transaction ends with its price. It names the other lines that write the same table without one,
+unless a key's prefix, such as `USER#`, shows another type of item.
+
+Chaos accepts a call that raises an error, so two tests judge the fixes. In one, eight threads call the fixed functions of
+one item, with conflicts, throttles and lost responses. In the other, each faulty function and its fixed versions must give
+the same results for serial calls that reach every branch.
 """

@@ -4,6 +4,11 @@
 2. A call that could not be examined gives its turn back, so that a flaky test hides nothing. After `ATTEMPTS_MAX`
    attempts, the need is given up.
 3. If a call was passed over for others, and none of those was examined in the end, the summary lists that call.
+
+* Among calls with requests of the same form, two are examined for each ending and each function that wrote last. A further
+  call is examined if it shares an item with a new second caller.
+* A call that cannot be repeated gives its turn to the next call. After four such attempts, the remaining calls are listed.
+* A call meets at most four new second callers. The other races are listed, unless a later call tries them.
 """
 
 from collections import Counter, defaultdict

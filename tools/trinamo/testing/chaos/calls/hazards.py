@@ -11,6 +11,9 @@ kinds of effects may be a flush: any effect of a call, and the use of a socket o
 A call is represented by its first request, an `SdkCall`. One counter orders everything: a request has its `moment`, and an
 effect has the moments of its `first` and `last` occurrence. `effect.is_of(call)` says whether that call itself has the
 effect.
+
+The summary names a test whose effects happen once more. A test with any effect is never rerun as a whole. A background
+thread's effect counts for every call of the test.
 """
 
 from collections.abc import Iterable, Sequence

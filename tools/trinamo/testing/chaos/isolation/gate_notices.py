@@ -1,4 +1,8 @@
-"""The lines that the gate prints. `trinamo run` finds those about possible leaks in the output that it hides."""
+"""The lines that the gate prints. `trinamo run` finds those about possible leaks in the output that it hides.
+
+A teardown, thread or exit handler of the project that passes the gate gets a notice if it uses a socket or a database, or
+has an effect through the code under test. A hook of the project gets a notice only in the second case.
+"""
 
 import re
 from collections.abc import Callable, Collection

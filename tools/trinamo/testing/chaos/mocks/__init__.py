@@ -15,5 +15,11 @@
 `mock_values` converts between a mock's values and the engine's JSON. The findings are only advice, because a mock shows neither
 the keys nor the size of the real table. The `MockedSuite` keeps them apart from those of real tables.
 
+An invalid request gets no further checks. Validation ignores what the test has made up, such as missing table names. It
+skips requests for which the mock raises an error.
+
+If chaos also examines a request on a real table, it drops the mock's findings about pages and batches. Each pytest-xdist
+worker decides that separately.
+
 Of its sibling packages it may import `calls`, `isolation`, `repeating` and `timing`.
 """

@@ -15,5 +15,8 @@ In the hidden run of the parent's example, `test_deposit` reaches the entry of `
     numbered    disturbs one place of the ordinary run, for a debugger
     kinesis     keeps the changes of repeats out of Kinesis streams
 
+A coroutine gets a new asyncio loop. Work that the call gives to a pool runs in turn, so chaos finds no race among the
+threads of one call.
+
 Of its sibling packages it may import `calls`, `isolation` and `timing`.
 """
