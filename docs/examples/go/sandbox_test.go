@@ -113,7 +113,7 @@ func startTrinamo() error {
 	for {
 		line, err := reader.ReadString('\n')
 		if err != nil {
-			return fmt.Errorf("trinamo did not start (%v):\n%s", trinamoRun.Wait(), printed+line)
+			return fmt.Errorf("trinamo did not start (%v); its flags are in sandbox_test.go:\n%s", trinamoRun.Wait(), printed+line)
 		}
 		if text, found := strings.CutPrefix(line, trinamoMarker); found {
 			fmt.Fprint(os.Stderr, strings.TrimSuffix(printed, "\n")) // notes about the template

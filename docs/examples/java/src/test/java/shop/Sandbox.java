@@ -101,7 +101,7 @@ public class Sandbox implements BeforeEachCallback, AfterEachCallback {
             }
             return variables;
         }
-        throw new IllegalStateException("trinamo did not start:\n" + printed);
+        throw new IllegalStateException("trinamo did not start; its flags are in Sandbox.java:\n" + printed);
     }
 
     /**
