@@ -279,7 +279,10 @@ def _side_by_side(steps: Sequence[Step]) -> Iterator[str]:
 
 def _cell(step: Step) -> Iterator[str]:
     operation, _, details = step.text.partition(" ")
-    texts = [step.text] if step.location is None else [f"{operation} at {step.location}", f"  {details}"]
+    place = str(step.location)
+    if len(f"  {place}") > _COLUMN:  # it would be split in the middle of a word
+        place = place.rpartition("/")[2]
+    texts = [step.text] if step.location is None else [f"{operation} at {place}", f"  {details}"]
     for text in texts:
         yield from textwrap.wrap(printable(text), _COLUMN, subsequent_indent="  ")
 

@@ -93,6 +93,11 @@ class HiddenExecutions:
 
     async def prepare(self, purpose: str) -> None:
         """Announce the next execution, and restore the tables. Raises `BadControlRequest`."""
+        if self.first.status and not self.count:
+            click.echo(
+                "trinamo: the command has failed, so this run will fail; chaos still examines the passing tests (Ctrl-C ends it)",
+                err=True,
+            )
         self.count += 1
         click.echo(f"trinamo: chaos execution {self.count}: {purpose}", err=True)
         clock = self._cluster.clock

@@ -1,0 +1,75 @@
+"""`trinamo run --chaos` gives no verdict on tests that overlap, but still gives one on tests that run one after the other."""
+
+import pytest
+
+from cli.test_run_chaos import Project
+
+pytestmark = pytest.mark.slow
+
+# Each letter of an order sends the next request of one test. A file tells the ordinary execution from the later ones.
+SUITE = """
+import os
+from adapter import item, send, values
+
+is_first = not os.path.exists("cache")
+open("cache", "w").close()
+
+def own_key():
+    return item(pk=os.urandom(8).hex(), sk="1")
+
+def ships():
+    key = own_key()
+    yield send("PutItem", Item=key)
+    yield send("GetItem", Key=key, ConsistentRead=True)
+
+def rates():
+    key = own_key()
+    yield send("UpdateItem", Key=key, UpdateExpression="SET stars = :stars", **values(stars=4))
+    yield send("GetItem", Key=key, ConsistentRead=True, ProjectionExpression="stars")
+    yield send("UpdateItem", Key=key, UpdateExpression="REMOVE stars")
+
+def expires():
+    key = own_key()
+    yield send("DeleteItem", Key=key)
+    yield send("GetItem", Key=key, ConsistentRead=True, ProjectionExpression="ends")
+
+def caches():
+    yield is_first and send("Query", KeyConditionExpression="pk = :pk", **values(pk="prices"))
+
+tests = {{"s": ships(), "r": rates(), "e": expires(), "c": caches()}}
+for letter in {first!r} if is_first else {later!r}:
+    next(tests[letter])
+"""
+REMEDY = "go test -p 1 -parallel 1"
+
+
+def chaos(tmp_path, first, later, *flags):
+    project = Project(tmp_path)
+    (tmp_path / "test_shop.py").write_text(SUITE.format(first=first, later=later))
+    return project.chaos(flags=["--chaos-only", "lost_answer", *flags], tells="")
+
+
+def test_overlapping_tests_get_no_verdict_and_the_remedy(tmp_path):
+    result = chaos(tmp_path, "ssrrere", "ssreerr", "--baseline", "known.json", "--update-baseline")
+    assert result.returncode == 1, result.stderr
+    assert "no verdict: tests overlap" in result.stderr
+    assert REMEDY in result.stderr
+    assert "such as a cache" not in result.stderr
+    assert not (tmp_path / "known.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("first", "later", "has_remedy"),
+    [
+        ("ssrrree", "ssrrree", False),
+        ("ssrrrcee", "ssrrrcee", False),
+        ("ssrrerce", "ssrrerce", False),
+        ("ssrrree", "sseerrr", True),
+    ],
+    ids=["plain", "cache", "cache_and_two_items_in_one_test", "shuffled"],
+)
+def test_serial_tests_get_a_verdict(tmp_path, first, later, has_remedy):
+    result = chaos(tmp_path, first, later)
+    assert (result.returncode, "no findings" in result.stderr) == (0, True), result.stderr
+    assert ("did not examine" in result.stderr) == ("c" in first or first != later), result.stderr
+    assert (REMEDY in result.stderr) == has_remedy
