@@ -24,5 +24,13 @@ The files are:
     writers    the calls of other tests that can be second callers
     budget     which behaviors come first if time is limited
 
+A new test can change a report in three ways:
+
+* It can refute a finding, because it shows code that trims a list or comes back with a cursor.
+* It can confirm a race. Until that race is fixed, calls through its write report only confirmed races with another read and
+  another write.
+* It can take the place of a call or a second caller that differs only in its values. A bug that needs particular values is
+  then missed. pytest's summary counts the tests whose values were left out.
+
 Of its sibling packages it may import `records`.
 """

@@ -23,5 +23,12 @@ gate is closed from the first test on.
     fixtures, hook_buffers, queues, logs            let fixtures, hooks, queues and logs work behind the closed gate
     measurements                                    keeps the second pass out of the reports of other plugins
 
+A repeat may change only the run's own files. These are pytest's temporary folders, and what the process has created directly
+in the system's temporary folder, except by appending. A file there also counts if the ordinary run replaces it without
+reading it. `simulate` still names such scratch files.
+
+Native code can add copies of a file, because only a listing shows its writes. A listing leaves out hidden files, caches and
+Python source, and does not show deletions.
+
 Of its sibling packages it may import `calls`.
 """

@@ -2,6 +2,9 @@
 
 Records of `logging` are dropped before they reach a handler. If code opens a log file itself, the gate raises `Dropped`. The
 patched `open` catches that error, and returns a *sink* instead: a temporary file that nobody reads.
+
+A *log* is a file named like `app.log` or `app.log.1`, or what a logging library or X-Ray writes to a file or straight to a
+socket. It is no side effect in the ordinary run.
 """
 
 import builtins
