@@ -142,6 +142,14 @@ test("later and deleted", async () => {
   await client.deleteTable({ TableName: "brief" });
 });
 """
+WRONG_NAMES = {
+    "wrong": """
+fails("expected", () => get("a", "absent").catch(() => {}));
+test("case", () => { process.env.OF_USERS = "users"; return get("a", "Users"); });
+afterAll(() => { delete process.env.OF_USERS; });
+""",
+    "unnamed": 'test("unset", () => db.scan({ TableName: process.env.UNSET }));',
+}
 
 
 @pytest.fixture(scope="module", params=RUNNERS)
@@ -149,12 +157,12 @@ def lines(request, workspace):
     command, prelude = RUNNERS[request.param]
     project = Project(workspace, PROJECT)
     (project.folder / "hints.json").write_text(json.dumps(TABLES))
-    files = DEPENDENT | {"independent": INDEPENDENT, "expiry": EXPIRY, "names": NAMES}
+    files = DEPENDENT | {"independent": INDEPENDENT, "expiry": EXPIRY, "names": NAMES} | WRONG_NAMES
     for name, text in files.items():
         (project.folder / f"hinted-{name}.test.js").write_text(prelude + PRELUDE + text)
     with serving("--init", str(project.folder / "hints.json")) as server:
         output = project.run(*command, "hinted-", status=1, TRINAMO_URL=server.url)
-    assert re.search(r"Tests:? +22 failed\W+19 passed", output), output
+    assert re.search(r"Tests:? +25 failed\W+19 passed", output), output
     return re.findall(r"trinamo: (.*)", output)
 
 
@@ -179,8 +187,28 @@ def test_a_trigger_or_fault_that_lacks_its_table_or_stream_gets_a_line(lines):
     ]
 
 
+def test_a_test_that_a_wrong_table_name_has_failed_gets_the_tables(lines):
+    found = sorted(re.sub(r'"hinted.* > ', '"', line) for line in lines if "failed, because" in line)
+    tables = "The sandbox has passes, users."
+    assert found == [
+        f'"case" failed, because the table Users does not exist. {tables} These variables name them: OF_USERS=users.',
+        f'"unset" failed, because a request has no TableName. {tables}',
+    ]
+
+
+def test_a_missing_parameter_names_the_field_of_package_json(project):
+    properties = table({"Ref": "Stage"})
+    resources = {"Users": {"Type": "AWS::DynamoDB::Table", "Properties": properties}}
+    stack = {"Parameters": {"Stage": {"Type": "String"}}, "Resources": resources}
+    (project.folder / "stack.json").write_text(json.dumps(stack))
+    (project.folder / "empty.test.js").write_text('test("a", () => {});')
+    project.configure(init="stack.json")
+    assert 'add "parameters": {"Stage": "…"} to "trinamo"' in project.run("jest", "empty", status=1)
+
+
 def test_no_other_line_is_printed(lines):
-    assert [line for line in lines if not re.search("isolation|TTL deleted|had no effect", line)] == []
+    known = "isolation|TTL deleted|had no effect|failed, because"
+    assert [line for line in lines if not re.search(known, line)] == []
 
 
 def test_the_servers_note_about_a_flag_that_the_runner_lacks_is_left_out(project):

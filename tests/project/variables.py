@@ -36,6 +36,7 @@ INTERNAL = {
     "TRINAMO_GUARD_URL TRINAMO_GUARDED": "Tell a child process how it is kept from AWS.",
     "TRINAMO_RUN_WORDS": "The flags of `trinamo run`, for the `repeat` and `replay` commands that its tests print.",
     "TRINAMO_LAUNCHED": "Marks a command that `npx trinamo` has started.",
+    "TRINAMO_STARTED_BY": "`npm` if a test runner has started the server, whose messages then name `package.json`.",
     "TRINAMO_BENCH_SAMPLES": "The file for the stack samples of a benchmark.",
     "TRINAMO_IMAGE_DATA TRINAMO_IMAGE_HOST": "Let tests run the image's scripts outside a container.",
 }

@@ -102,8 +102,9 @@ function runningTest(): Test {
 }
 
 function endTest(): Promise<void> {
-  const hasFailed = circus.currentlyRunningTest.errors.length || expect.getState().suppressedErrors.length;
-  return file.end(runningTest(), hasFailed ? "failed" : "passed");
+  const { errors } = circus.currentlyRunningTest;
+  const hasFailed = errors.length || expect.getState().suppressedErrors.length;
+  return file.end(runningTest(), hasFailed ? "failed" : "passed", errors);
 }
 
 function plan(block: Block, suite: Suite): void {

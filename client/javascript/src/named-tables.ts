@@ -2,7 +2,7 @@
 
 import type { Sandbox } from "./sandbox.js";
 
-interface Known {
+export interface Known {
   tables: string[];
   streams: string[];
   complete: boolean;
@@ -57,7 +57,7 @@ export class NamedTables {
   }
 }
 
-function listed(tables: string[]): string {
+export function listed(tables: string[]): string {
   if (!tables.length) return "The sandbox has no tables";
   const more = tables.length > LISTED_MAX ? ` and ${tables.length - LISTED_MAX} more` : "";
   return `The sandbox has ${tables.slice(0, LISTED_MAX).join(", ")}${more}`;

@@ -8,7 +8,7 @@ declare module "vitest" {
     fails?: boolean;
     /** Only suites have tasks. */
     tasks?: Task[];
-    result?: { state: string; pending?: boolean; hooks?: { beforeEach?: string } };
+    result?: { state: string; pending?: boolean; errors?: unknown[]; hooks?: { beforeEach?: string } };
   }
   interface Context {
     task: Task;

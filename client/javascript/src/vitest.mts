@@ -76,7 +76,7 @@ function begin(task: Task): Promise<void> {
 }
 
 function end(task: Task): Promise<void> {
-  return file.end(tests.get(task) as Test, outcomeOf(task));
+  return file.end(tests.get(task) as Test, outcomeOf(task), task.result?.errors);
 }
 
 /** A failed `afterAll` cancels all later hooks, including ours. */
@@ -108,6 +108,7 @@ function explainingFailure(hook: Hook, suite: Suite): Hook {
       return await hook(...args);
     } catch (error) {
       file.hint?.explain(suite);
+      await file.tableHint?.explain(`a hook of "${suite.name}"`, [error]);
       throw error;
     }
   };

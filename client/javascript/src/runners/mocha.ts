@@ -19,6 +19,7 @@ interface Runnable {
   file?: string;
   parent: Block;
   state?: string;
+  err?: unknown;
   isPending(): boolean;
   retriedTest(): Runnable | undefined;
   timeout(ms?: number): unknown;
@@ -101,7 +102,7 @@ function prepare(root: Block, runner: Runner): void {
   const end = () => {
     if (runner.test.isPending()) return file.end(running(), "skipped");
     const hasPassed = runner.test.state === "passed" && runner.failures === earlierFailures;
-    return file.end(running(), hasPassed ? "passed" : "failed");
+    return file.end(running(), hasPassed ? "passed" : "failed", [runner.test.err]);
   };
   root.getHooks("beforeAll").unshift(hook(root, () => file.enter(file.suite)));
   root.getHooks("beforeEach").unshift(hook(root, begin));

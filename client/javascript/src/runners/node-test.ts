@@ -16,6 +16,7 @@ interface Task {
   /** Null for the root and for hooks. */
   parent: Task | null;
   reportedType?: string;
+  error?: unknown;
   subtests: Task[];
   hooks: { before: unknown[]; after: unknown[] };
   concurrency: number;
@@ -72,7 +73,7 @@ function adapt(prototype: object): void {
   });
   intercept(prototype, "postRun", (proceed, args, task) => {
     if (running && running.task === task) {
-      ending = file.end(running.test, outcomeOf(running.task));
+      ending = file.end(running.test, outcomeOf(running.task), [running.task.error]);
       running = undefined;
     }
     return proceed(args);

@@ -117,7 +117,8 @@ function claim(folder: string): boolean {
 function startKeeper(order: Order, cwd: string): void {
   const keeper = spawn(process.execPath, [join(__dirname, "keeper.js"), JSON.stringify(order)], {
     cwd,
-    env: { ...process.env, NODE_OPTIONS: undefined }, // a debugger would wait in each process
+    // A debugger would wait in each process. The server's messages are to name package.json, and no flag.
+    env: { ...process.env, NODE_OPTIONS: undefined, TRINAMO_STARTED_BY: "npm" },
     detached: true,
     stdio: "ignore",
     windowsHide: true,
