@@ -22,7 +22,7 @@ TERRAGRUNT: Final = "for Terragrunt, give the output of `terragrunt show -json`,
 _UNNAMED: Final = "this table has no TableName"
 _IN_LIST: Final = {
     "Resources": "this is a list of templates: give each in a file of its own",
-    "ParameterKey": "this file contains parameter values: give them with --parameter",
+    "ParameterKey": "this file contains parameter values: give them with {parameters}",
     "KeySchema": _UNNAMED,
 }
 _BY_SUFFIX: Final = {
@@ -79,7 +79,8 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
         for number, table in enumerate(tree):
             read_tree(reading, source.at(number), table)
     elif not isinstance(tree, dict):
-        raise UnknownFormat(f"{source}: {_kind_of_list(tree) or 'this is not an object'}")
+        reason = _kind_of_list(tree) or "this is not an object"
+        raise UnknownFormat(f"{source}: {reason.format(parameters=reading.given.caller.parameters)}")
     elif "TableName" in tree and "KeyAttributes" in tree:
         workbench.read_modelled_table(reading, source, tree)
     elif api_files.is_other_request(tree):
