@@ -348,3 +348,30 @@ def test_a_caught_assertion_is_reported_instead_of_the_deadlock_that_it_causes()
         sim.together(partial(catch_all, lambda: (fail(), done.set())), done.wait)
 
     assert "which has caught the error" in fails(test)
+
+
+def submitter(filename):
+    """Return a caller that submits None as a job, as python-dynamodb-lock does with a callback that was left out."""
+    names = {"__name__": "locking" if filename != __file__ else __name__}
+    exec(compile("def notify(pool): return pool.submit(None, 'stolen')", filename, "exec"), names)
+
+    def work():
+        add()
+        with ThreadPoolExecutor() as pool:
+            return names["notify"](pool)
+
+    return work
+
+
+def test_a_job_that_is_not_callable_fails_in_its_future_and_not_in_submit():
+    def test(sim):
+        (caller,) = sim.together(submitter(__file__))
+        assert str(caller.result.exception()) == "'NoneType' object is not callable"
+
+    passes(test, runner=Runner("undisturbed"))
+
+
+def test_an_unread_job_that_is_not_callable_fails_the_test_only_if_the_project_has_submitted_it():
+    passes(lambda sim: sim.together(submitter("/site-packages/locking.py")), runner=Runner("undisturbed"))
+    report = fails(lambda sim: sim.together(submitter(__file__)), TypeError, Runner("undisturbed"))
+    assert "This error is in a future of A, and nothing reads its result." in report
