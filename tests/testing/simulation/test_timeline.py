@@ -102,3 +102,29 @@ def test_the_advised_inner_freeze_holds():
 
     with freezegun.freeze_time("2019-05-06"):
         passes(test, Runner("A1:throttle3"))
+
+
+def test_a_library_call_that_sends_several_operations_keeps_its_line():
+    library = {"__name__": "locking", "table": table}
+    source = "def acquire(): table.get_item(Key={'id': 'lock'}); table.put_item(Item={'id': 'lock'})"
+    exec(compile(source, "/site-packages/locking.py", "exec"), library)
+
+    def work():
+        library["acquire"]()
+
+    report = timeline(lambda: work())  # the lambda is the outer line, which says less
+    for operation in ("GetItem", "PutItem"):
+        assert f"test_timeline.py:{work.__code__.co_firstlineno + 1}  {operation}" in report
+
+
+def test_a_helper_that_sends_several_operations_gives_way_to_its_callers():
+    def send(method, **parameters):
+        method(**parameters)
+
+    def work():
+        send(table.get_item, Key={"id": "lock"})
+        send(table.put_item, Item={"id": "lock"})
+
+    report = timeline(work)
+    for offset, operation in enumerate(("GetItem", "PutItem"), 1):
+        assert f"test_timeline.py:{work.__code__.co_firstlineno + offset}  {operation}" in report

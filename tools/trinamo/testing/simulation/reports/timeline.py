@@ -1,6 +1,6 @@
 """The timeline of a failed run. Requests read as in the findings of chaos."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
@@ -75,10 +75,16 @@ def _folded(events: Sequence[TimelineEvent], changes: Changes) -> list[_Row]:
 
 
 def _wrappers(events: Sequence[TimelineEvent]) -> set[Line]:
-    """Return the lines that send several different operations. The timeline shows the caller of such a line, which says more."""
-    attempts = (each.attempt for each in events if each.attempt is not None)
-    # Only operations on items or streams have `traits`. A library may add a DescribeTable to any line.
-    sent = {(line, each.operation) for each in attempts if each.traits for line in each.lines[:1]}
+    """Return the lines that send different operations for different callers. The timeline shows those callers, which say more.
+
+    A line that sends the same operations for all its callers, such as a library's `acquire`, is no wrapper.
+    """
+    operations: defaultdict[tuple[Line, ...], set[str]] = defaultdict(set)  # by stack
+    for attempt in (each.attempt for each in events):
+        # Only operations on items or streams have `traits`. A library may add a DescribeTable to any line.
+        if attempt is not None and attempt.traits and attempt.lines:
+            operations[attempt.lines].add(attempt.operation)
+    sent = {(lines[0], frozenset(names)) for lines, names in operations.items()}
     return {line for line, count in Counter(line for line, _ in sent).items() if count > 1}
 
 
