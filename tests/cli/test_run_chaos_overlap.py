@@ -1,8 +1,11 @@
 """`trinamo run --chaos` gives no verdict on tests that overlap, but still gives one on tests that run one after the other."""
 
+import sys
+
 import pytest
 
 from cli.test_run_chaos import Project
+from trinamo.cli.run.chaos.serial_runners import is_serial
 
 pytestmark = pytest.mark.slow
 
@@ -73,3 +76,40 @@ def test_serial_tests_get_a_verdict(tmp_path, first, later, has_remedy):
     assert (result.returncode, "no findings" in result.stderr) == (0, True), result.stderr
     assert ("did not examine" in result.stderr) == ("c" in first or first != later), result.stderr
     assert (REMEDY in result.stderr) == has_remedy
+
+
+def test_the_threads_of_a_test_under_a_serial_runner_keep_the_verdict(tmp_path):
+    project = Project(tmp_path)
+    (tmp_path / "test_shop.py").write_text(SUITE.format(first="ssrrere", later="ssreerr"))
+    (runner := tmp_path / "mvnw").write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
+    runner.chmod(0o755)
+    flags = "--init", "shop.json", "--chaos", "--chaos-only", "lost_answer"
+    result = project.trinamo("run", *flags, "--", "./mvnw", "test", tells="")
+    assert (result.returncode, "did not examine" in result.stderr) == (0, True), result.stderr
+
+
+@pytest.mark.parametrize(
+    ("command", "files", "expected"),
+    [
+        ("go test ./...", {"a_test.go": "go work()"}, True),
+        ("go test ./...", {"a_test.go": "t.Parallel()"}, False),
+        ("go test -parallel=1 ./...", {"a_test.go": "t.Parallel()"}, True),
+        ("go test -parallel 1 ./...", {"a_test.go": "", "b/b_test.go": ""}, False),
+        ("go test -p 1 -parallel 16 ./...", {"a_test.go": "t.Parallel()", "b/b_test.go": ""}, False),
+        ("go test -p 1 -parallel 1 ./...", {"a_test.go": "t.Parallel()", "b/b_test.go": ""}, True),
+        ("mvn.cmd test", {"pom.xml": "<project/>"}, True),
+        ("mvn -T 4 test", {"pom.xml": "<project/>"}, False),
+        (
+            "mvn test",
+            {"src/junit-platform.properties": "junit.jupiter.execution.parallel.enabled=true"},
+            False,
+        ),
+        ("./gradlew test", {"build.gradle": "maxParallelForks = 2"}, False),
+        ("make test", {}, False),
+    ],
+)
+def test_the_settings_of_a_runner_show_whether_it_is_serial(tmp_path, command, files, expected):
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert is_serial(command.split(), tmp_path) == expected
