@@ -5,7 +5,8 @@ The test's loop stands still during the repeats, and its tasks must be able to g
 * Trio cannot wake a task of another run, and would lose it. So a repeat is abandoned just before it uses a nursery, channel,
   event or cancel scope that it has not created. That is noticed at the use, so it does not matter who holds the object.
 * A free lock may be shared. If a repeat is abandoned while it waits for one, it is canceled, and so leaves the lock's queue.
-* An object of asyncio binds itself to the first loop that waits for it. That is undone after the repeat.
+* An object of asyncio binds itself to the first loop that waits for it. That is undone after the repeat, except for
+  an event: its waiter may be half done with a stream of the test, as in Starlette's middleware, so later repeats must fail.
 """
 
 import asyncio
@@ -106,7 +107,7 @@ class RepeatLoop:
 
     def note_wait(self, primitive: object) -> None:
         self._awaited[id(primitive)] = primitive
-        if not is_bound(primitive):
+        if not (is_bound(primitive) or isinstance(primitive, asyncio.Event)):
             self._newly_bound.append(primitive)
 
     def has_waited_for_test(self) -> bool:
