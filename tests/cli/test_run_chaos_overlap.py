@@ -78,13 +78,32 @@ def test_serial_tests_get_a_verdict(tmp_path, first, later, has_remedy):
     assert (REMEDY in result.stderr) == has_remedy
 
 
-def test_the_threads_of_a_test_under_a_serial_runner_keep_the_verdict(tmp_path):
+def chaos_under(name, tmp_path, first, later):
+    """Run the suite through a script that has the name of a runner."""
     project = Project(tmp_path)
-    (tmp_path / "test_shop.py").write_text(SUITE.format(first="ssrrere", later="ssreerr"))
-    (runner := tmp_path / "mvnw").write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
+    (tmp_path / "test_shop.py").write_text(SUITE.format(first=first, later=later))
+    (runner := tmp_path / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
     runner.chmod(0o755)
     flags = "--init", "shop.json", "--chaos", "--chaos-only", "lost_answer"
-    result = project.trinamo("run", *flags, "--", "./mvnw", "test", tells="")
+    return project.trinamo("run", *flags, "--", f"./{name}", "test", tells="")
+
+
+@pytest.mark.parametrize(
+    ("source", "later", "status"),
+    [
+        ("dynamodb t.Parallel()", "sseerrr", 1),
+        ("dynamodb t.Parallel()", "ssrrree", 0),
+        ("t.Parallel()", "sseerrr", 0),
+    ],
+)
+def test_parallel_go_tests_get_no_verdict_if_they_only_change_places(tmp_path, source, later, status):
+    (tmp_path / "shop_test.go").write_text(source)
+    result = chaos_under("go", tmp_path, "ssrrree", later)
+    assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
+
+
+def test_the_threads_of_a_test_under_a_serial_runner_keep_the_verdict(tmp_path):
+    result = chaos_under("mvnw", tmp_path, "ssrrere", "ssreerr")
     assert (result.returncode, "did not examine" in result.stderr) == (0, True), result.stderr
 
 

@@ -7,6 +7,8 @@ between executions too: a cache drops requests, and a runner may shuffle whole t
 2. Only sequences that both executions have equally often are compared. That leaves out the effects of a cache.
 3. Two sequences *cross* if the second begins within the first, and ends after it. Shuffling whole tests keeps each
    test's crossings. Tests that run at the same time cross differently in each execution.
+
+If the tests are known to ask for parallel runs, weaker evidence is enough (`is_suspected`).
 """
 
 from collections import Counter, defaultdict
@@ -40,6 +42,27 @@ class Overlap:
     """The sites of the sequences that have crossed differently."""
     _reordered: set[Site] = attrs.Factory(set)
     """The sites of a trace whose requests have come in another order. Shuffled tests explain that too."""
+    _is_compared: bool = False
+    _has_moved_items: bool = False
+    """Whether some execution has begun to use the same items in another order."""
+
+    def compare_items(self, usual: Sequence[Request], later: Sequence[Request]) -> None:
+        """`later` may be a disturbed execution."""
+        first, second = (
+            dict.fromkeys(item for each in trace for item in each.items) for trace in (usual, later)
+        )
+        self._is_compared = True
+        self._has_moved_items |= [each for each in first if each in second] != [
+            each for each in second if each in first
+        ]
+
+    def is_suspected(self, coverage: Coverage) -> bool:
+        """Whether the executions have differed in any way that overlap would explain."""
+        reasons = set(coverage.unfinished.values())
+        has_differed = not reasons.isdisjoint({Reason.DIFFERENT, Reason.UNREACHED, Reason.FLAKY})
+        return self._is_compared and bool(
+            self._has_moved_items or self._reordered or self._crossed or has_differed
+        )
 
     def compare(self, usual: Sequence[Request], again: Sequence[Request]) -> None:
         usual_sites, later_sites = ([each.site for each in requests] for requests in (usual, again))
