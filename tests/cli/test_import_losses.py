@@ -4,6 +4,7 @@ import json
 import signal
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -104,7 +105,9 @@ def test_the_name_of_an_array_is_not_taken_for_a_table():
 def test_an_interrupted_import_says_how_far_it_came(stop):
     lines = (json.dumps({"sku": {"S": f"s{number}"}, "text": {"S": "x" * 50_000}}) for number in range(120))
     words = command("import", "goods", "-")
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+    pipes = {"stdin": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    hear = partial(signal.signal, signal.SIGINT, signal.SIG_DFL)  # a shell's background job ignores it
+    with subprocess.Popen(words, preexec_fn=hear, **pipes) as process:
         process.stdin.write("\n".join(lines))
         process.stdin.flush()  # it stays open, so the import cannot end
         wait_until(lambda: len(output_of("scan", "goods", "--select", "sku")) > 27, "two batches arrive", 60)
