@@ -198,3 +198,19 @@ def test_another_variable_of_the_template_is_explained(tmp_path):
     printed = run_staged(tmp_path, {"tests/test_app.py": tests})
     assert printed.count("your template gives") == 1, printed
     assert 'os.environ.setdefault("LEVEL", …). Its other variables without a value: THEME' in printed
+
+
+def test_a_plugin_that_imports_the_project_early_finds_the_variables(tmp_path):
+    """pytest-django loads its settings in this hook. A plugin that is registered later comes first."""
+    early = "def pytest_load_initial_conftests():\n    import os\n    os.environ['TABLE_NAME']\n"
+    write(tmp_path, SAM_PROJECT | {"early.py": early})
+    printed = pytest_run(tmp_path, TABLES, VARIABLES, PYTEST_PLUGINS="early", PYTHONPATH=str(tmp_path))
+    assert "2 passed" in printed, printed
+
+
+def test_two_spellings_of_an_arn_are_one_value_in_the_account_of_the_tests(tmp_path):
+    spelled = '!Sub "arn:aws:dynamodb:${AWS::Region}:${AWS::AccountId}:table/${Tickets}"'
+    template = TEMPLATE.replace("{ARCHIVE: ", f"{{TABLE_ARN: {spelled}, ARCHIVE: ")
+    test = "import os\ndef test_arn():\n    assert os.environ['TABLE_ARN'].endswith(':111111111111:table/tickets-dev')"
+    write(tmp_path, {"template.yaml": template, "test_arn.py": test})
+    assert "1 passed" in pytest_run(tmp_path, TABLES, VARIABLES, ACCOUNT)
