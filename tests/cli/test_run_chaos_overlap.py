@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from cli.test_run_chaos import Project
-from trinamo.cli.run.chaos.serial_runners import is_serial
+from trinamo.cli.run.chaos.serial_runners import may_be_parallel
 
 pytestmark = pytest.mark.slow
 
@@ -53,7 +53,10 @@ def chaos(tmp_path, first, later, *flags):
 
 
 def test_overlapping_tests_get_no_verdict_and_the_remedy(tmp_path):
-    result = chaos(tmp_path, "ssrrere", "ssreerr", "--baseline", "known.json", "--update-baseline")
+    (tmp_path / "shop_test.go").write_text("t.Parallel()")
+    result = chaos_under(
+        "go", tmp_path, "ssrrere", "ssreerr", "--baseline", "known.json", "--update-baseline"
+    )
     assert result.returncode == 1, result.stderr
     assert "no verdict: tests overlap" in result.stderr
     assert REMEDY in result.stderr
@@ -78,14 +81,14 @@ def test_serial_tests_get_a_verdict(tmp_path, first, later, has_remedy):
     assert (REMEDY in result.stderr) == has_remedy
 
 
-def chaos_under(name, tmp_path, first, later):
+def chaos_under(name, tmp_path, first, later, *more):
     """Run the suite through a script that has the name of a runner."""
     project = Project(tmp_path)
     (tmp_path / "test_shop.py").write_text(SUITE.format(first=first, later=later))
     (runner := tmp_path / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
     runner.chmod(0o755)
     flags = "--init", "shop.json", "--chaos", "--chaos-only", "lost_answer"
-    return project.trinamo("run", *flags, "--", f"./{name}", "test", tells="")
+    return project.trinamo("run", *flags, *more, "--", f"./{name}", "test", tells="")
 
 
 @pytest.mark.parametrize(
@@ -102,13 +105,15 @@ def test_parallel_go_tests_get_no_verdict_if_they_only_change_places(tmp_path, s
     assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
 
 
-def test_the_threads_of_a_test_under_a_serial_runner_keep_the_verdict(tmp_path):
-    result = chaos_under("mvnw", tmp_path, "ssrrere", "ssreerr")
+@pytest.mark.parametrize("runner", ["mvnw", "check"])
+def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict(tmp_path, runner):
+    result = chaos_under(runner, tmp_path, "ssrrere", "ssreerr")
     assert (result.returncode, "did not examine" in result.stderr) == (0, True), result.stderr
+    assert REMEDY in result.stderr
 
 
 @pytest.mark.parametrize(
-    ("command", "files", "expected"),
+    ("command", "files", "is_serial"),
     [
         ("go test ./...", {"a_test.go": "go work()"}, True),
         ("go test ./...", {"a_test.go": "t.Parallel()"}, False),
@@ -124,11 +129,11 @@ def test_the_threads_of_a_test_under_a_serial_runner_keep_the_verdict(tmp_path):
             False,
         ),
         ("./gradlew test", {"build.gradle": "maxParallelForks = 2"}, False),
-        ("make test", {}, False),
+        ("make test", {}, True),
     ],
 )
-def test_the_settings_of_a_runner_show_whether_it_is_serial(tmp_path, command, files, expected):
+def test_the_settings_of_a_runner_show_whether_it_is_serial(tmp_path, command, files, is_serial):
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert is_serial(command.split(), tmp_path) == expected
+    assert may_be_parallel(command.split(), tmp_path) != is_serial

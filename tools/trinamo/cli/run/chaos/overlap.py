@@ -81,7 +81,9 @@ class Overlap:
     def may_have_hidden_sites(self, coverage: Coverage) -> bool:
         """Whether overlap is a likely cause of an unexamined site or an unfinished check, even if it is not proven."""
         has_unfinished = not {Reason.DIFFERENT, Reason.UNREACHED}.isdisjoint(coverage.unfinished.values())
-        return bool(_unrepeatable(self._reordered, coverage) or (self._crossed and has_unfinished))
+        return bool(
+            _unrepeatable(self._reordered | self._crossed, coverage) or (self._crossed and has_unfinished)
+        )
 
 
 def _unrepeatable(sites: Iterable[Site], coverage: Coverage) -> list[Site]:
