@@ -44,7 +44,7 @@ UNDISTURBED: Final = "undisturbed"
 SERVER_ERROR: Final = 500
 _ALL_SERVICES: Final = "aws"
 _LAZY: Final = "lazy"
-_AFTER: Final = "_after"
+_PAUSE_AFTER: Final = "pause_after"
 
 _FAULT: Final = re.compile(r"([A-Z]{1,4})([1-9][0-9]{0,8}):([a-z_]+)([0-9]{0,8})")
 _START: Final = re.compile(r"([A-Z]{1,4}):late([0-9]{1,8})")
@@ -62,7 +62,7 @@ class InjectedFault(NamedTuple):
 
     def __str__(self) -> str:
         place = f"{self.caller}{self.number}:" if self.caller else ""
-        return f"{place}{self.kind}{_AFTER * self.is_after}{self.size or ''}"
+        return f"{place}{_PAUSE_AFTER if self.is_after else self.kind}{self.size or ''}"
 
 
 LATE_TTL: Final = InjectedFault("", 0, FaultKind.LATE_TTL)
@@ -114,7 +114,7 @@ def read_replay(token: str) -> Replay:
     for part in (each for each in parts if each not in (UNDISTURBED, _LAZY, _ALL_SERVICES)):
         if (found := _FAULT.fullmatch(part)) and found[3] in list(FaultKind):
             faults.append(InjectedFault(found[1], int(found[2]), FaultKind(found[3]), int(found[4] or 0)))
-        elif found and found[3] == FaultKind.PAUSE + _AFTER:
+        elif found and found[3] == _PAUSE_AFTER:
             faults.append(InjectedFault(found[1], int(found[2]), FaultKind.PAUSE, int(found[4] or 0), True))
         elif part == str(LATE_TTL):
             faults.append(LATE_TTL)
