@@ -36,25 +36,24 @@ _Sequences = dict[tuple[Site, ...], list[tuple[int, ...]]]
 
 @attrs.define
 class Overlap:
-    """What the undisturbed executions have shown of the tests that chaos cannot tell apart."""
+    """What the executions have shown of the tests that chaos cannot tell apart."""
 
     _crossed: set[Site] = attrs.Factory(set)
     """The sites of the sequences that have crossed differently."""
     _reordered: set[Site] = attrs.Factory(set)
     """The sites of a trace whose requests have come in another order. Shuffled tests explain that too."""
     _is_compared: bool = False
+    """Whether any test lacks both a sandbox and a name."""
     _has_moved_items: bool = False
     """Whether some execution has begun to use the same items in another order."""
 
     def compare_items(self, usual: Sequence[Request], later: Sequence[Request]) -> None:
         """`later` may be a disturbed execution."""
-        first, second = (
-            dict.fromkeys(item for each in trace for item in each.items) for trace in (usual, later)
-        )
+        first, second = _items_in_order(usual), _items_in_order(later)
+        common = set(first) & set(second)
+        orders = {tuple(item for item in items if item in common) for items in (first, second)}
         self._is_compared = True
-        self._has_moved_items |= [each for each in first if each in second] != [
-            each for each in second if each in first
-        ]
+        self._has_moved_items |= len(orders) > 1
 
     def is_suspected(self, coverage: Coverage) -> bool:
         """Whether the executions have differed in any way that overlap would explain."""
@@ -84,6 +83,11 @@ class Overlap:
         return bool(
             _unrepeatable(self._reordered | self._crossed, coverage) or (self._crossed and has_unfinished)
         )
+
+
+def _items_in_order(requests: Sequence[Request]) -> list[Hashable]:
+    """Return the items in the order of their first use."""
+    return list(dict.fromkeys(item for request in requests for item in request.items))
 
 
 def _unrepeatable(sites: Iterable[Site], coverage: Coverage) -> list[Site]:
