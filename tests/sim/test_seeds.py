@@ -15,8 +15,8 @@ import pytest
 from sim.group import SimulatedGroup
 from sim.planted.splits import STALE_ADMISSION
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
-from trinamo.sim.faults.cluster_chaos import RESTART_IN_MOVE, STOPPED_IN_MOVE
+from trinamo.sim.faults.cluster import RESTART_IN_MOVE, STOPPED_IN_MOVE
+from trinamo.sim.faults.machines import JOINS_AND_LEAVES
 from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 

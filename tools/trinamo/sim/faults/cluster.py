@@ -1,4 +1,4 @@
-"""The faults of a whole cluster, besides those of `trinamo.sim.faults.chaos`: late messages, old catalogs, splits, dead nodes.
+"""The faults of a whole cluster, besides those of `trinamo.sim.faults.machines`: late messages, old catalogs, splits, dead nodes.
 
 1. Messages are late for some seconds, while other faults happen.
 2. Requests to the system partition are only late for a node whose catalog lags, and only reads. So a change of the catalog
@@ -33,8 +33,8 @@ from trinamo.raft.messages import Append
 from trinamo.sim.checks.quiescence import unfinished
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.busy import keep_busy
-from trinamo.sim.faults.chaos import ALONE_MEAN_S, MOVE_S, MachineChaos
 from trinamo.sim.faults.held_frames import HELD_FRAMES, HoldFrames
+from trinamo.sim.faults.machines import ALONE_MEAN_S, MOVE_S, MachineChaos
 from trinamo.sim.world.delays import Delay, Rule, Sent
 from trinamo.sim.world.processor import Processor
 from trinamo.supervisor.splits.split_points import find_split_key
