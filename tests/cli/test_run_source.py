@@ -4,7 +4,7 @@ import re
 
 from trinamo.findings.model import Location
 from trinamo.findings.testcode import TestCode
-from trinamo.reporting.sources import Sources
+from trinamo.sources.sources import Sources
 
 
 def stack(folder, text, name="code.ts"):

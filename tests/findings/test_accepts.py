@@ -3,7 +3,7 @@
 import pytest
 
 from trinamo.advice.findings import Rule, accepted_rules
-from trinamo.reporting.accepts import accepted_by_line
+from trinamo.sources.accepts import accepted_by_line
 
 
 @pytest.mark.parametrize(("path", "sign"), [("a.py", "#"), ("a.ts", "//"), ("a.go", "/*")])

@@ -13,7 +13,7 @@ from trinamo.findings.model import Finding, Location, Step
 from trinamo.findings.paths import Roots
 from trinamo.findings.report import Report
 from trinamo.findings.text import report_lines
-from trinamo.reporting.report_files import html_text, roots_of, sarif_text
+from trinamo.sources.report_files import html_text, roots_of, sarif_text
 
 CODE = {
     "raw": "return table.query(**request)",

@@ -7,8 +7,8 @@ import pytest
 from trinamo.findings.baseline import Baseline
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.text import lines_of
-from trinamo.reporting.report_files import new_report
-from trinamo.reporting.sources import Sources
+from trinamo.sources.report_files import new_report
+from trinamo.sources.sources import Sources
 
 PYTHON = """\
 def fetch(key):

@@ -6,7 +6,7 @@ import pytest
 
 from trinamo.findings.baseline import Baseline, Entry
 from trinamo.findings.model import Finding, Location
-from trinamo.reporting.sources import Sources
+from trinamo.sources.sources import Sources
 
 SENT = """await db.send( @
     new UpdateCommand({ Key: { id }, UpdateExpression: "ADD likes :n" }),

@@ -9,8 +9,8 @@ import pytest
 
 from findings.test_commands import APP, ONE_TEST, PROGRAMS, TEMPLATE
 from testing.fresh_project import python_run, write
-from trinamo.reporting.commands import run_command
-from trinamo.reporting.redaction import without_secrets
+from trinamo.sources.commands import run_command
+from trinamo.sources.redaction import without_secrets
 
 FILES = {
     "t.yaml": TEMPLATE.replace("DbPassword: {", "Motto: {Type: String}, License: {NoEcho: true, "),

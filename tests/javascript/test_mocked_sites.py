@@ -7,7 +7,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.mocked.sites import MockedSites
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.subjects import with_sources
-from trinamo.reporting.sources import Sources
+from trinamo.sources.sources import Sources
 
 
 @pytest.fixture

@@ -16,9 +16,9 @@ from trinamo.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
 from trinamo.repeats.mocked.offers import MockedOffers
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.subjects import Subjects, with_sources
-from trinamo.reporting.sources import Sources
 from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
+from trinamo.sources.sources import Sources
 
 
 @asynccontextmanager

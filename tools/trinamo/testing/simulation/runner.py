@@ -85,8 +85,8 @@ class TestRunner:
         return os.environ.get(REPLAY_VARIABLE) or None
 
     def replay_command(self, token: str) -> str:
-        from trinamo.reporting.commands import runner_command
-        from trinamo.reporting.redaction import without_secrets
+        from trinamo.sources.commands import runner_command
+        from trinamo.sources.redaction import without_secrets
 
         words = [sys.executable, *without_secrets(sys.orig_argv[1:])]
         return runner_command(words, Path.cwd(), {REPLAY_VARIABLE: token})

@@ -23,10 +23,10 @@ from trinamo.repeats.journal import Entry, Journal
 from trinamo.repeats.mocked.sites import MockedSites
 from trinamo.repeats.subjects import only_creates, with_sources
 from trinamo.repeats.traces import Target, Trace
-from trinamo.reporting.sources import Sources
 from trinamo.server.layers.callers import declared_sender
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
+from trinamo.sources.sources import Sources
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import Final
 
-from trinamo.reporting.accepts import STATEMENT_LINES_MAX, statement
+from trinamo.sources.accepts import STATEMENT_LINES_MAX, statement
 
 _SHOWN_MAX: Final = 200
 _STRING: Final = re.compile(r""""(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`""")

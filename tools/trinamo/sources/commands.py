@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.base.shell import command_line
-from trinamo.reporting.redaction import without_arguments, without_parameters, without_secrets
+from trinamo.sources.redaction import without_arguments, without_parameters, without_secrets
 
 RUN_VARIABLE: Final = "TRINAMO_RUN_WORDS"
 

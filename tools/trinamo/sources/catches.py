@@ -13,7 +13,7 @@ from typing import Final, TypeVar
 
 import attrs
 
-from trinamo.reporting.accepts import statement
+from trinamo.sources.accepts import statement
 
 T = TypeVar("T")
 

@@ -9,8 +9,8 @@ from typing import Final
 from trinamo.findings.baseline import Baseline
 from trinamo.findings.paths import Roots
 from trinamo.findings.report import Report
-from trinamo.reporting.redaction import without_template_error
-from trinamo.reporting.sources import Sources
+from trinamo.sources.redaction import without_template_error
+from trinamo.sources.sources import Sources
 
 _MANIFESTS: Final = ("package.json", "pyproject.toml", "pom.xml", "build.gradle", "go.mod", "README.md")
 

@@ -15,8 +15,8 @@ from trinamo.findings.baseline import statement_digest
 from trinamo.findings.blame import own
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.testcode import TestCode
-from trinamo.reporting.accepts import accepted_by_line, without_comments
-from trinamo.reporting.catches import (
+from trinamo.sources.accepts import accepted_by_line, without_comments
+from trinamo.sources.catches import (
     OWN_TYPES,
     Handler,
     drops_promise,
@@ -24,7 +24,7 @@ from trinamo.reporting.catches import (
     indent_of,
     statements_around,
 )
-from trinamo.reporting.statements import on_one_line, whole_statement
+from trinamo.sources.statements import on_one_line, whole_statement
 
 FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
 _EQUAL_LINES_MAX: Final = 50
