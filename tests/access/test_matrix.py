@@ -15,7 +15,7 @@ import pytest
 import trinamo.testing
 from access.samples import ARN, ENTRIES, KEY, Does, definition, models, samples
 from trinamo.access.operations import ROWS
-from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.faults.behaviors import RequestBehavior, fitting
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.request_log import subject_of
 from trinamo.model.requests.operations import SERVICES, service_of
@@ -135,13 +135,13 @@ async def test_chaos_throttles_the_table_and_loses_only_the_answers_of_writes(au
         chaos = Chaos(lambda: 0.0)
         for sample in SAMPLES:
             behaviours = fitting(request_of(sample))
-            if (Behaviour.LOST_ANSWER in behaviours) != (sample.does is Does.WRITE_ITEMS):
+            if (RequestBehavior.LOST_ANSWER in behaviours) != (sample.does is Does.WRITE_ITEMS):
                 wrong.append((sample, behaviours))
             if behaviours and not sample.on_items:
                 wrong.append((sample, behaviours))
-            if Behaviour.THROTTLE in behaviours:
+            if RequestBehavior.THROTTLE in behaviours:
                 result = await chaos.perform(
-                    cluster._cluster.layers.engine, request_of(sample), Behaviour.THROTTLE
+                    cluster._cluster.layers.engine, request_of(sample), RequestBehavior.THROTTLE
                 )
                 [reason] = result.answer.members["throttlingReasons"]
                 is_write = "Write" in reason["reason"]

@@ -3,7 +3,7 @@
 import pytest
 
 from trinamo.cli.main import run
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 from trinamo.faults.verbs import EVENT_NAMES, read_verb
 from trinamo.findings.names import event_names
 from trinamo.testing import InvalidFault, cluster_in_thread
@@ -22,7 +22,7 @@ from trinamo.testing import InvalidFault, cluster_in_thread
 )
 def test_both_names_give_the_same_fault(alias, name, fields, implied):
     assert read_verb({"verb": name, **fields}) == read_verb({"verb": alias, **fields, **implied})
-    assert Behaviour(name) in event_names(alias)
+    assert RequestBehavior(name) in event_names(alias)
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import orjson
 import pytest
 
 import trinamo.testing
-from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.faults.behaviors import RequestBehavior, fitting
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.advice.watcher import Watcher
@@ -126,7 +126,7 @@ async def test_a_stale_answer_is_the_one_that_the_engine_gave_before_the_write(a
             b.now += 2
             await b.send(*write, author="somebody")
             for number, read in enumerate(READS):
-                lag = Behaviour.INDEX_LAG if "IndexName" in read[1] else Behaviour.STALE_READS
+                lag = RequestBehavior.INDEX_LAG if "IndexName" in read[1] else RequestBehavior.STALE_READS
                 present = comparable(read[0], await b.send(*read))
                 assert comparable(read[0], await b.send(*read, lag, reader=number)) == before[number]
                 assert bool(b.request.notes) == (before[number] != present)
@@ -142,7 +142,7 @@ async def test_the_consistent_part_of_a_batch_is_never_stale(autojump_clock):
         await b.send("CreateTable", {**TABLE, "TableName": "more"})
         for table in asked:
             await b.send("PutItem", {"TableName": table, "Item": key(7)}, author="somebody")
-        answer = await b.send("BatchGetItem", {"RequestItems": asked}, Behaviour.STALE_READS)
+        answer = await b.send("BatchGetItem", {"RequestItems": asked}, RequestBehavior.STALE_READS)
     assert answer["Responses"] == {"rows": [key(7)], "more": []}
 
 
@@ -150,23 +150,26 @@ async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorde
     get = "GetItem", {**ROWS, "Key": key(7)}
     async with bench() as b:
         await b.send("PutItem", {**ROWS, "Item": row(7)}, author="somebody")
-        assert await b.send(*get, Behaviour.STALE_READS, reader=1) == {}
+        assert await b.send(*get, RequestBehavior.STALE_READS, reader=1) == {}
         b.now += 1.1
-        assert "Item" in await b.send(*get, Behaviour.STALE_READS, reader=2)
+        assert "Item" in await b.send(*get, RequestBehavior.STALE_READS, reader=2)
         await b.send("DeleteItem", get[1], author="somebody")
         await b.send("PutItem", {**ROWS, "Item": row(8)})
-        assert await b.send(*get, Behaviour.STALE_READS, reader=3) == {}
+        assert await b.send(*get, RequestBehavior.STALE_READS, reader=3) == {}
 
 
 @pytest.mark.parametrize(
     ("read", "exempt"),
     [
-        (query(ConsistentRead=True), Behaviour.STALE_READS),
-        (("TransactGetItems", {"TransactItems": [{"Get": {**ROWS, "Key": key(1)}}]}), Behaviour.STALE_READS),
-        (query(Limit=10), Behaviour.SHORT_PAGES),
-        (query(), Behaviour.EMPTY_PAGES),
-        (WRITES[0], Behaviour.TRANSACTION_CONFLICT),
-        (("CreateTable", TABLE), Behaviour.THROTTLE),
+        (query(ConsistentRead=True), RequestBehavior.STALE_READS),
+        (
+            ("TransactGetItems", {"TransactItems": [{"Get": {**ROWS, "Key": key(1)}}]}),
+            RequestBehavior.STALE_READS,
+        ),
+        (query(Limit=10), RequestBehavior.SHORT_PAGES),
+        (query(), RequestBehavior.EMPTY_PAGES),
+        (WRITES[0], RequestBehavior.TRANSACTION_CONFLICT),
+        (("CreateTable", TABLE), RequestBehavior.THROTTLE),
     ],
 )
 def test_a_request_is_exempt_from_what_it_would_not_meet(read, exempt):
@@ -187,7 +190,7 @@ async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(a
             ]
         ):
             assert "Items" in await b.send("ExecuteStatement", {"Statement": statement})
-            assert (await b.send(*get, Behaviour.STALE_READS, reader=reader) == {}) is is_missed
+            assert (await b.send(*get, RequestBehavior.STALE_READS, reader=reader) == {}) is is_missed
 
 
 @pytest.mark.slow
@@ -200,7 +203,7 @@ async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(a
 )
 async def test_a_throttled_statement_names_its_resource(autojump_clock, statement, reason, resource):
     async with bench() as b:
-        error = await b.send("ExecuteStatement", {"Statement": statement}, Behaviour.THROTTLE)
+        error = await b.send("ExecuteStatement", {"Statement": statement}, RequestBehavior.THROTTLE)
     expected = {"reason": f"{reason}KeyRangeThroughputExceeded", "resource": resource}
     assert (error.code, error.members) == ("ThrottlingException", {"throttlingReasons": [expected]})
 
@@ -213,7 +216,7 @@ async def test_a_transaction_of_statements_conflicts_at_its_first_update(autojum
     ]
     transaction = {"TransactStatements": [{"Statement": text} for text in texts]}
     async with bench() as b:
-        error = await b.send("ExecuteTransaction", transaction, Behaviour.TRANSACTION_CONFLICT)
+        error = await b.send("ExecuteTransaction", transaction, RequestBehavior.TRANSACTION_CONFLICT)
     assert [each["Code"] for each in error.members["CancellationReasons"]] == ["None", "TransactionConflict"]
 
 
@@ -222,7 +225,10 @@ async def test_pages_add_up(autojump_clock):
     operation, parameters = query(values=ZERO, FilterExpression="v > :v")
     async with bench() as b:
         whole = (await b.send(operation, parameters))["Items"]
-        for behaviour, counts in (Behaviour.SHORT_PAGES, [2, 1, 1, 0]), (Behaviour.EMPTY_PAGES, [0, 2, 0, 2]):
+        for behaviour, counts in (
+            (RequestBehavior.SHORT_PAGES, [2, 1, 1, 0]),
+            (RequestBehavior.EMPTY_PAGES, [0, 2, 0, 2]),
+        ):
             pages = [await b.send(operation, parameters, behaviour)]
             while start := pages[-1].get("LastEvaluatedKey"):
                 pages.append(await b.send(operation, {**parameters, "ExclusiveStartKey": start}, behaviour))
@@ -244,12 +250,12 @@ async def test_pages_add_up(autojump_clock):
 async def test_a_last_item_gets_a_cursor_unless_its_whole_key_is_given(autojump_clock, read, gets_cursor):
     operation, parameters = read
     async with bench() as b:
-        page = await b.send(*read, Behaviour.SHORT_PAGES)
+        page = await b.send(*read, RequestBehavior.SHORT_PAGES)
         assert (len(page["Items"]), "LastEvaluatedKey" in page) == (1, gets_cursor)
         if gets_cursor:
             start = {"ExclusiveStartKey": page["LastEvaluatedKey"]}
             start = start if operation == "Query" else {"NextToken": page["NextToken"]}
-            rest = await b.send(operation, parameters | start, Behaviour.SHORT_PAGES)
+            rest = await b.send(operation, parameters | start, RequestBehavior.SHORT_PAGES)
             assert (rest["Items"], rest.get("LastEvaluatedKey")) == ([], None)
 
 
@@ -266,10 +272,12 @@ async def test_at_the_highest_rate_some_reads_are_stale(autojump_clock):
 
 async def test_unprocessed_writes_are_not_done_and_their_retry_is_exempt(autojump_clock):
     async with bench() as b:
-        left = (await b.send(*puts(row(7), row(8), row(9)), Behaviour.UNPROCESSED_ITEMS))["UnprocessedItems"]
+        left = (await b.send(*puts(row(7), row(8), row(9)), RequestBehavior.UNPROCESSED_ITEMS))[
+            "UnprocessedItems"
+        ]
         assert left == puts(row(8), row(9))[1]["RequestItems"]
         assert (await b.send(*query()))["Count"] == 7
-        again = await b.send("BatchWriteItem", {"RequestItems": left}, Behaviour.UNPROCESSED_ITEMS)
+        again = await b.send("BatchWriteItem", {"RequestItems": left}, RequestBehavior.UNPROCESSED_ITEMS)
         assert again["UnprocessedItems"] == {}
 
 
@@ -297,7 +305,7 @@ async def test_a_request_that_is_invalid_gets_its_error_and_has_no_effect(autoju
         for each in requests:
             expected = await b.send(*each)
             assert isinstance(expected, ApiError)
-            for behaviour in set(fitting(request(*each))) - {Behaviour.THROTTLE}:
+            for behaviour in set(fitting(request(*each))) - {RequestBehavior.THROTTLE}:
                 assert str(await b.send(*each, behaviour, author="somebody")) == str(expected)
         assert (await b.send(*query()))["Count"] == 6
 

@@ -2,7 +2,7 @@
 
 from project.sources import ROOT
 from trinamo.chaos.rules import KINDS
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 from trinamo.faults.verbs import EVENT_NAMES, NETWORK_DELAY, VERBS
 from trinamo.findings.names import event_names
 from trinamo.testing.simulation.options import _PARTS
@@ -75,7 +75,7 @@ SIMULATED = {
 def effects() -> dict[str, str]:
     """Return one sentence for every fault, except those that only `simulate` has."""
     found = {}
-    for name in map(str, Behaviour):
+    for name in map(str, RequestBehavior):
         if name not in event_names("unprocessed"):
             event = KINDS[name].event
             found[name] = f"{event[0].upper()}{event[1:]}."
@@ -90,7 +90,7 @@ def tools_with(fault: str) -> list[str]:
         "`simulate`": fault in set(FaultKind),
         f"`simulate` (within `{_PARTS.get(fault)}`)": fault in _PARTS,
         "chaos": names <= set(KINDS),
-        "random faults": names <= set(Behaviour),
+        "random faults": names <= set(RequestBehavior),
     }
     return [tool for tool, holds in has.items() if holds]
 

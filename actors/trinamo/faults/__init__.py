@@ -1,6 +1,6 @@
 """Injected faults: their verbs and fields, what they select, and how often they fire. Other packages apply them.
 
-`behaviours` lists what DynamoDB may do to a correct request without any fault. Chaos draws from that list.
+`behaviors` lists what DynamoDB may do to a correct request without any fault. Chaos draws from that list.
 
 It may import `access`, `base`, `wire` and `model`.
 """

@@ -12,7 +12,7 @@ from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run, write
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.rules import KINDS
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 
 pytestmark = pytest.mark.slow
 
@@ -73,7 +73,7 @@ def test_a_planted_bug_is_reported_with_its_cause_and_line(examples, test):
 
 
 def test_every_behaviour_has_a_planted_bug():
-    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*Behaviour, RACE}
+    assert {behaviour for behaviour, *_ in PLANTED.values()} == {*RequestBehavior, RACE}
 
 
 def test_a_page_shows_a_real_report(examples):

@@ -16,7 +16,7 @@ from trinamo.chaos.pages.ranges import cursor_attributes, made_up_item, reads_ra
 from trinamo.chaos.pages.remainders import graded_by_use
 from trinamo.chaos.records.plans import Ask, Genuine, Perform, Plan, Steps
 from trinamo.chaos.records.runs import Abandoned, Address, Answer, Request, Run, Tree, written
-from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
+from trinamo.faults.behaviors import LIMIT_MAX, RequestBehavior
 from trinamo.model.requests.errors import ApiError
 
 REAL: Final = 0
@@ -46,7 +46,7 @@ def first_pages(call: ExaminedCall) -> Iterator[Request]:
     cursors = list(filter(None, map(cursor_of, requests)))
     for first in call.first_requests():
         # A comment in the user's code accepts that this read takes only one page.
-        if Behaviour.SHORT_PAGES in first.sender.accepted:
+        if RequestBehavior.SHORT_PAGES in first.sender.accepted:
             continue  # a range that always fits in one page has no empty pages either
         reads = [each for each in requests if each.site == first.site and reads_range(each)]
         # A read that starts at the cursor of another is no first page.

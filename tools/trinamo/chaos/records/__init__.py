@@ -13,7 +13,7 @@ a `Plan`, and gets a `Run` back:
 * A *part* of a request is an `Access`: one item of a batch or a transaction, one statement, or else the whole request.
   Its `members` are its JSON.
 * A `Tree` is a JSON object: the parameters or the response of a request, an item, or a typed value such as `{"N": "10"}`.
-* A *behavior* is something that DynamoDB may do to a valid request, such as a stale read (`trinamo.faults.behaviours`).
+* A *behavior* is something that DynamoDB may do to a valid request, such as a stale read (`trinamo.faults.behaviors`).
 * A *partner* is another call that can be a caller of a race. If the adapter cannot make that call again, it is *replayed*:
   the server sends its recorded requests.
 

@@ -14,7 +14,7 @@ import attrs
 
 from trinamo.access.operations import Trait, row_of
 from trinamo.chaos.records.runs import Address, Answer, Request, Run, Site, Tree
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError
 
@@ -26,7 +26,7 @@ class Perform(NamedTuple):
     """Perform the client's request, optionally with other parameters or under a behavior."""
 
     parameters: Tree | None = None
-    behaviour: Behaviour | None = None
+    behaviour: RequestBehavior | None = None
 
 
 class Ask(NamedTuple):
@@ -103,7 +103,7 @@ class Once(Genuine):
     """Applies a behavior to a single request, so that a retry is undisturbed."""
 
     address: Address
-    behaviour: Behaviour
+    behaviour: RequestBehavior
 
     def respond(self, request: Request, run: Run) -> Steps:
         return (yield Perform(behaviour=self.behaviour if request.address == self.address else None))

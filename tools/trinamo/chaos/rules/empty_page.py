@@ -26,7 +26,7 @@ from trinamo.chaos.pages.ranges import is_filtered
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 
 _EMPTY: Final = "a page had no items and a cursor"
 
@@ -34,7 +34,7 @@ _EMPTY: Final = "a page had no items and a cursor"
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if is_filtered(read):
-            yield Check(Behaviour.EMPTY_PAGES, read, partial(_examine, call, read), read.amount)
+            yield Check(RequestBehavior.EMPTY_PAGES, read, partial(_examine, call, read), read.amount)
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
@@ -108,7 +108,7 @@ def _single_page(call: ExaminedCall, read: Request, pages: Pages) -> Trial[Verdi
 RULE: Final = Rule(
     checks,
     {
-        Behaviour.EMPTY_PAGES: Explanation(
+        RequestBehavior.EMPTY_PAGES: Explanation(
             "a page is empty although more items follow",
             "DynamoDB applies a filter after it has read the page, so a page can be empty.",
             "Continue until the response has no LastEvaluatedKey, even if a page has no items.",

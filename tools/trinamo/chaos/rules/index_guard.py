@@ -21,7 +21,7 @@ from trinamo.chaos.pages.ranges import covers, made_up_item, reads_range
 from trinamo.chaos.records.arguments import scalars
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -35,7 +35,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         if not any(_has_marker(call, each, read) for each in writes):
             # The situation "made-up item" keeps this check apart from that of stale_read.py, which has the same
             # kind and site.
-            yield Check(Behaviour.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
+            yield Check(RequestBehavior.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
 
 
 def _has_marker(call: ExaminedCall, write: Request, read: Request) -> bool:

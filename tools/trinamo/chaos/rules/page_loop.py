@@ -27,7 +27,7 @@ from trinamo.chaos.pages.paging import (
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request, Run, rejected_sites, written
-from trinamo.faults.behaviours import LOOP_LIMIT_MIN, Behaviour
+from trinamo.faults.behaviors import LOOP_LIMIT_MIN, RequestBehavior
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -39,9 +39,9 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if read.found or read.response.get("ScannedCount"):
             situation = "loop", read.amount, min(len(pages_of(read.address, call.usual)), 2)
-            yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), situation)
+            yield Check(RequestBehavior.SHORT_PAGES, read, partial(_examine, call, read), situation)
         else:
-            yield Check(Behaviour.SHORT_PAGES, read, partial(_without_items, call, read), "empty loop")
+            yield Check(RequestBehavior.SHORT_PAGES, read, partial(_without_items, call, read), "empty loop")
 
 
 def _without_items(call: ExaminedCall, read: Request) -> Experiment:

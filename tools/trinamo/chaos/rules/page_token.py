@@ -18,7 +18,7 @@ from trinamo.chaos.pages.paging import LastCursor, cursor_of, first_pages
 from trinamo.chaos.records.arguments import edit, places
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Abandoned, Request, Tree
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 
 ARGUMENTS_MAX: Final = 4  # the unset arguments that are tried; each costs a run or two
 
@@ -28,7 +28,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         # `resumed` has the sites that some test has continued at a cursor, so their tokens work. If the usual page
         # has a cursor already, `_returned_token` has no result without a token to compare with.
         if read.found and read.site not in call.suite.resumed and not cursor_of(read):
-            yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), "token")
+            yield Check(RequestBehavior.SHORT_PAGES, read, partial(_examine, call, read), "token")
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:

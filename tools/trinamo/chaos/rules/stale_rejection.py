@@ -17,7 +17,7 @@ from trinamo.chaos.records.plans import (
     Once,
     Plan,
 )
-from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.faults.behaviors import RequestBehavior, fitting
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -34,7 +34,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         }
         is_lookup = read.operation == "GetItem" or bool(read.accesses[0].index)
         if is_fresh and is_lookup and presented.isdisjoint(scalars(usual.result.value)):
-            for kind in {Behaviour.STALE_READS, Behaviour.INDEX_LAG}.intersection(fitting(read)):
+            for kind in {RequestBehavior.STALE_READS, RequestBehavior.INDEX_LAG}.intersection(fitting(read)):
                 yield Check(kind, read, partial(_examine, call, Once(read.address, kind)), "issued")
 
 

@@ -23,7 +23,7 @@ from trinamo.chaos.records.runs import Request, Site
 from trinamo.chaos.records.writes import locked_attributes, updated_attributes
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_update_text
-from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.faults.behaviors import RequestBehavior, fitting
 from trinamo.findings import fixes
 
 UNRETRIED_CONFLICT: Final = "unretried_conflict"
@@ -36,7 +36,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     if not call.knows_results or call.usual.result.failed:
         return
     for write in call.first_requests():
-        if write.error or Behaviour.TRANSACTION_CONFLICT not in fitting(write):
+        if write.error or RequestBehavior.TRANSACTION_CONFLICT not in fitting(write):
             continue
         counters = [name for part in write.accesses for name in _counters(write, part)]
         if counters and not _is_redelivered(call) and not _has_outer_caller(call, write.site):
@@ -83,7 +83,7 @@ def _has_outer_caller(call: ExaminedCall, site: Site) -> bool:
 
 
 def _examine(call: ExaminedCall, write: Request, counter: str) -> Experiment:
-    run = yield from call.run(Plan(Once(write.address, Behaviour.TRANSACTION_CONFLICT)))
+    run = yield from call.run(Plan(Once(write.address, RequestBehavior.TRANSACTION_CONFLICT)))
     is_retried = run.find(write.address._replace(ordinal=1)) is not None
     if is_retried or not run.result.failed or not (yield from _is_unhandled(call, write, run.result)):
         return None

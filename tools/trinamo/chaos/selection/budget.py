@@ -7,11 +7,11 @@ from collections.abc import Collection
 from typing import Final
 
 from trinamo.chaos.kinds import RACE
-from trinamo.faults.behaviours import BATCHES, PAGES, Behaviour
+from trinamo.faults.behaviors import BATCHES, PAGES, RequestBehavior
 
 _MOST_PRODUCTIVE: Final = (
     frozenset({RACE}),
-    PAGES | BATCHES | {Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.LOST_ANSWER},
+    PAGES | BATCHES | {RequestBehavior.STALE_READS, RequestBehavior.INDEX_LAG, RequestBehavior.LOST_ANSWER},
 )
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from trinamo.access.accesses import Access
 from trinamo.chaos.records.runs import Request
-from trinamo.faults.behaviours import LIMIT_MAX
+from trinamo.faults.behaviors import LIMIT_MAX
 
 _INCIDENTAL: Final = frozenset(
     {"ExpressionAttributeNames", "ExpressionAttributeValues", "ReturnConsumedCapacity", "TableName"}

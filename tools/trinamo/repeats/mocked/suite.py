@@ -23,7 +23,7 @@ from trinamo.chaos.rules.invalid_request import INVALID
 from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
 from trinamo.chaos.selection.turns import Demand
 from trinamo.chaos.suite import Suite
-from trinamo.faults.behaviours import BATCHES, PAGES
+from trinamo.faults.behaviors import BATCHES, PAGES
 from trinamo.findings.model import Finding
 from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange, with_items
 from trinamo.repeats.mocked.provenance import OwnPart, is_placeholder, own_parts

@@ -10,10 +10,10 @@ from typing import Any, Final
 import pytest
 
 from trinamo.chaos import rules
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 from trinamo.findings.names import event_names
 
-KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))
+KINDS: Final = tuple(dict.fromkeys([*map(str, RequestBehavior), *rules.KINDS]))
 """All names that the option and the marker take: the behaviors of AWS, followed by the engine's other kinds of bugs."""
 
 NOTE: Final = "dynamodb_chaos"
@@ -27,7 +27,7 @@ def read_only_option(given: str | None) -> tuple[list[str], int | None]:
     names, colon, number = given.partition(":")
     behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
     # NAME:NUMBER disturbs one request of the ordinary run. Only a behavior of AWS can do that, and not a kind such as a race.
-    can_be_numbered = len(behaviours) == 1 and behaviours[0] in list(Behaviour)
+    can_be_numbered = len(behaviours) == 1 and behaviours[0] in list(RequestBehavior)
     if colon and not (number.isdecimal() and can_be_numbered):
         raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")
     return behaviours, int(number) if colon else None

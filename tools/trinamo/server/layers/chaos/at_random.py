@@ -10,7 +10,7 @@ import orjson
 
 from trinamo.access.accesses import writes_items
 from trinamo.base.log import Logger
-from trinamo.faults.behaviours import LAGS, Behaviour, fitting
+from trinamo.faults.behaviors import LAGS, RequestBehavior, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chaos.chaos import Chaos
@@ -62,7 +62,9 @@ class RandomChaos:
         result = await self._chaos.perform(handle, request, behaviour, author=lags or None, reader=behaviour)
         if result.disturbance is not None and isinstance(result.answer, ApiError):
             self._refused.add(identity)
-            if behaviour is Behaviour.THROTTLE and self._meter is not None:  # the engine has not seen it
+            if (
+                behaviour is RequestBehavior.THROTTLE and self._meter is not None
+            ):  # the engine has not seen it
                 caller = request.account, request.region
                 count_answer(self._meter, request.operation, caller, request.parameters, result.answer)
         return result.answer
@@ -75,7 +77,7 @@ class RandomChaos:
         _log.warning("chaos delivers records twice", function=name_of(handler))
         return await deliver()
 
-    def _choose(self, request: ApiRequest, fits: list[Behaviour]) -> Behaviour | None:
+    def _choose(self, request: ApiRequest, fits: list[RequestBehavior]) -> RequestBehavior | None:
         """Whether a write lags was decided when it was made. The next read misses it, unless another behavior applies."""
         lags = [each for each in fits if each in LAGS]
         lag = self._chaos.lag_of(request, lags) if lags else None

@@ -15,7 +15,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of, writes_items
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
-from trinamo.faults.behaviours import LAGS, PAGES, Behaviour
+from trinamo.faults.behaviors import LAGS, PAGES, RequestBehavior
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.large_requests import run_in_turn
 from trinamo.gateway.request_faults import Billing, throttling_error
@@ -33,7 +33,7 @@ from trinamo.server.layers.chaos.stale_reads import stale_read
 from trinamo.server.layers.effects import canceled
 
 _HOT_PARTITION: Final = "KeyRangeThroughputExceeded"
-_READS: Final = PAGES | LAGS | {Behaviour.UNPROCESSED_KEYS}
+_READS: Final = PAGES | LAGS | {RequestBehavior.UNPROCESSED_KEYS}
 
 
 class Chaos:
@@ -55,12 +55,12 @@ class Chaos:
         """Let reads miss a write that was performed without chaos."""
         self._recent.add(write)
 
-    def lag_of(self, request: ApiRequest, fitting: list[Behaviour]) -> Behaviour | None:
+    def lag_of(self, request: ApiRequest, fitting: list[RequestBehavior]) -> RequestBehavior | None:
         """Return the kind of lag by which a read could miss the latest write of a table, if there is one."""
         for table in map(table_of, request.accesses if self._recent else ()):
             for write in self._recent.newest_first(table.name, self._now()):
                 remote = write.table.region != table.region
-                lags = (each for each in fitting if (each is Behaviour.REPLICA_LAG) == remote)
+                lags = (each for each in fitting if (each is RequestBehavior.REPLICA_LAG) == remote)
                 return next((each for each in lags if each not in write.missed_by), None)
         return None
 
@@ -68,7 +68,7 @@ class Chaos:
         self,
         handle: Handle,
         request: ApiRequest,
-        behaviour: Behaviour | None = None,
+        behaviour: RequestBehavior | None = None,
         *,
         author: object = None,
         reader: Hashable = None,
@@ -94,16 +94,16 @@ class Chaos:
             request.notes += (f"chaos {behaviour}: {result.disturbance}",)
         return result
 
-    async def _refusal(self, engine: Downstream, behaviour: Behaviour | None) -> Result | None:
+    async def _refusal(self, engine: Downstream, behaviour: RequestBehavior | None) -> Result | None:
         request = engine.request
         token = request.parameters.get("ClientRequestToken")
         if isinstance(token, str):
             if token in self._tokens:  # it may be done already, and then DynamoDB says so
                 return None
             self._tokens.add(token)
-        if behaviour is Behaviour.TRANSACTION_CONFLICT:
+        if behaviour is RequestBehavior.TRANSACTION_CONFLICT:
             return _conflict(request)
-        if behaviour is Behaviour.THROTTLE:
+        if behaviour is RequestBehavior.THROTTLE:
             with suppress(ApiError):
                 return await self._throttle(engine)
         return None
@@ -118,12 +118,12 @@ class Chaos:
 
     # -- writes -----------------------------------------------------------------------------------------------
 
-    async def _write(self, engine: Downstream, behaviour: Behaviour | None, author: object) -> Result:
+    async def _write(self, engine: Downstream, behaviour: RequestBehavior | None, author: object) -> Result:
         parts = [part for part in engine.request.accesses if part.writes]
         recorded = [] if author is None else await self._before(engine, parts, author)
         result = None
         try:
-            if behaviour is Behaviour.UNPROCESSED_ITEMS:
+            if behaviour is RequestBehavior.UNPROCESSED_ITEMS:
                 with suppress(ApiError):
                     result = await self._batches.write(engine)
             result = result or Result(await engine.perform_as_it_is())
@@ -135,7 +135,7 @@ class Chaos:
             elif self._recent and not (isinstance(answer, ApiError) and answer.status == 400):
                 for table in {part.table for part in parts}:
                     self._recent.settle(None if table is None else table.name)
-        if behaviour is Behaviour.LOST_ANSWER and isinstance(result.answer, bytes):
+        if behaviour is RequestBehavior.LOST_ANSWER and isinstance(result.answer, bytes):
             return Result(
                 errors.internal_server_error(), "the write took effect, but the response was a 500 error"
             )
@@ -161,27 +161,27 @@ class Chaos:
 
     # -- reads ------------------------------------------------------------------------------------------------
 
-    async def _read(self, engine: Downstream, behaviour: Behaviour, reader: Hashable) -> Result:
+    async def _read(self, engine: Downstream, behaviour: RequestBehavior, reader: Hashable) -> Result:
         answer = await engine.perform(engine.request.parameters)
         if isinstance(answer, ApiError):
             return Result(answer)
         tree, result = orjson.loads(answer), None
         with suppress(ApiError):
-            if behaviour is Behaviour.SHORT_PAGES:
+            if behaviour is RequestBehavior.SHORT_PAGES:
                 schema = await self._schemas.of(engine, engine.request.accesses[0])
                 result = await pages.short_page(engine, tree, schema)
-            elif behaviour is Behaviour.EMPTY_PAGES:
+            elif behaviour is RequestBehavior.EMPTY_PAGES:
                 result = await pages.empty_page(engine, tree)
             elif tree.get("UnprocessedKeys"):
                 result = None
-            elif behaviour is Behaviour.UNPROCESSED_KEYS:
+            elif behaviour is RequestBehavior.UNPROCESSED_KEYS:
                 result = await self._batches.read(engine)
             else:
                 result = await self._lag(engine, behaviour, tree, reader)
         return result or Result(answer)
 
     async def _lag(
-        self, engine: Downstream, behaviour: Behaviour, answer: Tree, reader: Hashable
+        self, engine: Downstream, behaviour: RequestBehavior, answer: Tree, reader: Hashable
     ) -> Result | None:
         request = engine.request
         for table, group in groupby(request.accesses, lambda part: part.name):
@@ -189,7 +189,7 @@ class Chaos:
             address = table_of(parts[0])
             recent = list(self._recent.newest_first(address.name, self._now()))
             if not recent or (
-                parts[0].members.get("ConsistentRead") and behaviour is not Behaviour.REPLICA_LAG
+                parts[0].members.get("ConsistentRead") and behaviour is not RequestBehavior.REPLICA_LAG
             ):
                 continue
             schema = await self._schemas.of(engine, parts[0])
@@ -204,13 +204,13 @@ class Chaos:
                 answer["Responses"][table] = members["Items"]
             else:
                 answer = {name: answer[name] for name in answer.keys() & {"ConsumedCapacity"}} | members
-            where = f" in {write.table.region}" if behaviour is Behaviour.REPLICA_LAG else ""
+            where = f" in {write.table.region}" if behaviour is RequestBehavior.REPLICA_LAG else ""
             return Result(orjson.dumps(answer), f"the read missed a write{where}", author=write.author)
         return None
 
 
-def _may_miss(behaviour: Behaviour, read: TableAddress, schema: TableSchema, write: Write) -> bool:
-    if behaviour is not Behaviour.REPLICA_LAG:
+def _may_miss(behaviour: RequestBehavior, read: TableAddress, schema: TableSchema, write: Write) -> bool:
+    if behaviour is not RequestBehavior.REPLICA_LAG:
         return write.table == read
     region = write.table.region
     return write.table.account == read.account and region != read.region and region in schema.lagging_regions

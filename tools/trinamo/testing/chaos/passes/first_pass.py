@@ -23,7 +23,7 @@ from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.outcomes import evidence
 from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Site
-from trinamo.faults.behaviours import Behaviour
+from trinamo.faults.behaviors import RequestBehavior
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.selection import Choice, choose, repeatable
@@ -246,7 +246,9 @@ class FirstPass:
     def _run_once(self, test: WatchedTest, number: int) -> PhaseOutcome:
         """Run the test's function with a disturbance at the place with this number. If the test then fails, that is a finding."""
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
-        numbered = self._tap.whole = Numbered(Behaviour(kind), number, partial(self._tap.seconds, waiting))
+        numbered = self._tap.whole = Numbered(
+            RequestBehavior(kind), number, partial(self._tap.seconds, waiting)
+        )
         try:
             outcome = test.attempts.call(waiting.watching(()))
         finally:

@@ -18,7 +18,7 @@ from trinamo.access.pages import start_of
 from trinamo.chaos.experiments import Verdict
 from trinamo.chaos.records.runs import Request
 from trinamo.chaos.records.writes import claims_keys, is_relative
-from trinamo.faults.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
+from trinamo.faults.behaviors import BATCHES, LAGS, PAGES, RequestBehavior, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.performer import request_of
@@ -35,7 +35,7 @@ SAME_PAGE_MAX: Final = 5  # a loop that forgets ExclusiveStartKey would otherwis
 class Numbered:
     """Disturbs the place with one number in one test. `verdict` names the first disturbed request, in case the test fails."""
 
-    def __init__(self, behaviour: Behaviour, number: int, now: Callable[[], float]) -> None:
+    def __init__(self, behaviour: RequestBehavior, number: int, now: Callable[[], float]) -> None:
         self.verdict: Verdict | None = None
         self._behaviour = behaviour
         self._number = number
@@ -69,7 +69,11 @@ class Numbered:
 
     async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
         """Deliver records to the trigger's function that begins at the line `defined`. For `duplicate_records`, do it twice."""
-        before, delivery, kind = len(self._of_triggers), delivery_to(defined), Behaviour.DUPLICATE_RECORDS
+        before, delivery, kind = (
+            len(self._of_triggers),
+            delivery_to(defined),
+            RequestBehavior.DUPLICATE_RECORDS,
+        )
         reply, sent = await deliver(), self._of_triggers[before:]
         # A function of test code that sends nothing only collects records. A batch with failures is delivered again anyway.
         if self._behaviour is not kind or (defined.in_test and not sent) or reports_failures(reply):
@@ -96,12 +100,12 @@ class Numbered:
         behaviour = self._behaviour
         if behaviour in request.sender.accepted or behaviour not in fitting(request):
             return False
-        if behaviour is Behaviour.THROTTLE:
+        if behaviour is RequestBehavior.THROTTLE:
             return request.sender.retries_off
-        if behaviour is Behaviour.TRANSACTION_CONFLICT:
+        if behaviour is RequestBehavior.TRANSACTION_CONFLICT:
             # A transaction that only puts new items would fail anyway if another request took the same key.
             return not claims_keys(request)
-        return behaviour is not Behaviour.LOST_ANSWER or is_relative(request.accesses[0])
+        return behaviour is not RequestBehavior.LOST_ANSWER or is_relative(request.accesses[0])
 
     def _is_due(self, call: SdkCall, request: Request) -> bool:
         """Whether to disturb a request that fits.

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 import orjson
 
 from trinamo.access.operations import Trait
-from trinamo.faults.behaviours import LIMIT_MAX
+from trinamo.faults.behaviors import LIMIT_MAX
 from trinamo.testing.simulation.injection.pages import limits_before_filter
 from trinamo.testing.simulation.plans import SERVER_ERROR, FaultKind
 from trinamo.testing.simulation.records import Attempt

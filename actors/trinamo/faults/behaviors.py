@@ -1,4 +1,4 @@
-"""The behaviours of chaos, and the requests to which DynamoDB may show each.
+"""The behaviors of chaos, and the requests to which DynamoDB may show each.
 
 Parameters have not been validated here, so any value may have any type.
 """
@@ -16,7 +16,7 @@ LIMIT_MAX: Final = 100
 LOOP_LIMIT_MIN: Final = 10  # a loop with a smaller Limit may stop early, because it has enough items
 
 
-class Behaviour(StrEnum):
+class RequestBehavior(StrEnum):
     """Something that DynamoDB may do to a correct request. Tests meet them in this order."""
 
     SHORT_PAGES = auto()
@@ -32,9 +32,9 @@ class Behaviour(StrEnum):
     TRANSACTION_CONFLICT = auto()
 
 
-PAGES: Final = frozenset({Behaviour.SHORT_PAGES, Behaviour.EMPTY_PAGES})
-BATCHES: Final = frozenset({Behaviour.UNPROCESSED_ITEMS, Behaviour.UNPROCESSED_KEYS})
-LAGS: Final = frozenset({Behaviour.STALE_READS, Behaviour.INDEX_LAG, Behaviour.REPLICA_LAG})
+PAGES: Final = frozenset({RequestBehavior.SHORT_PAGES, RequestBehavior.EMPTY_PAGES})
+BATCHES: Final = frozenset({RequestBehavior.UNPROCESSED_ITEMS, RequestBehavior.UNPROCESSED_KEYS})
+LAGS: Final = frozenset({RequestBehavior.STALE_READS, RequestBehavior.INDEX_LAG, RequestBehavior.REPLICA_LAG})
 
 
 class Parsed(Protocol):
@@ -48,8 +48,8 @@ class Parsed(Protocol):
     def accesses(self) -> Sequence[Access]: ...
 
 
-def fitting(request: Parsed) -> list[Behaviour]:
-    """Return the behaviours that a request may meet. Whether one has an effect also depends on the data."""
+def fitting(request: Parsed) -> list[RequestBehavior]:
+    """Return the behaviors that a request may meet. Whether one has an effect also depends on the data."""
     traits = row_of(request.operation).traits
     if Trait.ITEMS not in traits or any(part.problem for part in request.accesses):
         return []
@@ -60,16 +60,16 @@ def fitting(request: Parsed) -> list[Behaviour]:
     may_lag = is_plain and (first.action is Action.GET or Trait.PAGED in traits)
     is_eventual = may_lag and not all(part.members.get("ConsistentRead") for part in parts)
     fits = {
-        Behaviour.SHORT_PAGES: is_long and not writes,
-        Behaviour.EMPTY_PAGES: is_long and is_plain and has_filter(first.members),
-        Behaviour.UNPROCESSED_ITEMS: Trait.BATCH in traits and is_plain and writes,
-        Behaviour.UNPROCESSED_KEYS: Trait.BATCH in traits and is_plain and not writes,
-        Behaviour.STALE_READS: is_eventual and first.index is None,
-        Behaviour.INDEX_LAG: is_eventual and first.index is not None,
-        Behaviour.REPLICA_LAG: may_lag,
-        Behaviour.LOST_ANSWER: writes,
+        RequestBehavior.SHORT_PAGES: is_long and not writes,
+        RequestBehavior.EMPTY_PAGES: is_long and is_plain and has_filter(first.members),
+        RequestBehavior.UNPROCESSED_ITEMS: Trait.BATCH in traits and is_plain and writes,
+        RequestBehavior.UNPROCESSED_KEYS: Trait.BATCH in traits and is_plain and not writes,
+        RequestBehavior.STALE_READS: is_eventual and first.index is None,
+        RequestBehavior.INDEX_LAG: is_eventual and first.index is not None,
+        RequestBehavior.REPLICA_LAG: may_lag,
+        RequestBehavior.LOST_ANSWER: writes,
         # A transaction or a batch of statements reports a throttle for each part, not as its error.
-        Behaviour.THROTTLE: is_plain or Trait.PAGED in traits,
-        Behaviour.TRANSACTION_CONFLICT: Trait.TRANSACTION in traits,
+        RequestBehavior.THROTTLE: is_plain or Trait.PAGED in traits,
+        RequestBehavior.TRANSACTION_CONFLICT: Trait.TRANSACTION in traits,
     }
-    return [behaviour for behaviour, holds in fits.items() if holds]
+    return [behavior for behavior, holds in fits.items() if holds]
