@@ -2,6 +2,7 @@
 
 import pytest
 
+from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import run
 from trinamo.faults.behaviors import RequestBehavior
 from trinamo.faults.verbs import EVENT_NAMES, read_verb
@@ -35,3 +36,8 @@ def test_an_error_has_the_name_that_was_written(capsys):
             words = f"fault {name} --{field}={value} --endpoint={cluster.url}".replace("_", "-").split()
             assert run(words) != 0
             assert f" {name} " in capsys.readouterr().err
+
+
+def test_every_behavior_has_a_rule():
+    # Otherwise --dynamodb-chaos-only would accept its name, try nothing, and report no findings.
+    assert set(RequestBehavior) - set(KINDS) == set()
