@@ -21,7 +21,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle, ReplyDropped
 from trinamo.model.requests.errors import ApiError, is_safe_to_retry
 from trinamo.server.compare.answers import ANY, Mismatch, Rule, error_tree, mismatches
 from trinamo.server.compare.differences import Compared, Differences
-from trinamo.server.compare.mirror import Mirror
+from trinamo.server.compare.mirror import ALL_TABLES, Mirror
 from trinamo.server.compare.pages import Reads, TooLarge, has_more, is_first, read_pages, whole_request
 from trinamo.server.upstream.answers import NoAnswer, tree_of
 from trinamo.server.upstream.history import Write
@@ -89,8 +89,7 @@ class Comparison:
         if request.background and effect is Effect.NONE:
             return await handle(request)
         try:
-            # A copy, since the operation changes them, and as deep as they lie in the file of a difference.
-            [[[parameters]]] = orjson.loads(orjson.dumps([[[request.parameters]]]))
+            parameters = _copy_for_report(request.parameters)
         except orjson.JSONEncodeError:
             return await self._too_deep(handle, request, effect)
         is_of_stream = "/stream/" in str(parameters.get("ResourceArn"))
@@ -114,7 +113,7 @@ class Comparison:
         except Exception as error:  # noqa: BLE001 - whatever the other answers, the client gets the local answer
             _log.error("comparison failed", operation=operation, exc_info=error)
             self._differences.not_compared["the comparison failed"] += 1
-            self._mirror.set_aside(frozenset({""}), "the comparison failed")
+            self._mirror.set_aside(ALL_TABLES, "the comparison failed")
         if answer is None:
             raise ReplyDropped
         return answer
@@ -125,7 +124,7 @@ class Comparison:
         self._differences.not_compared[reason] += 1
         answer = await handle(request)
         if effect is not Effect.NONE and isinstance(answer, bytes):
-            self._mirror.set_aside(frozenset({""}), reason)
+            self._mirror.set_aside(ALL_TABLES, reason)
         return answer
 
     @contextmanager
@@ -317,6 +316,14 @@ class Comparison:
         self._differences.add(compared, found, self._mirror.history)
 
 
+def _copy_for_report(parameters: Tree) -> Tree:
+    """Return a copy, because the operation changes its parameters. Raises `JSONEncodeError` if no report can hold them."""
+    # orjson limits the depth, and the file of a difference nests the parameters three levels deep.
+    nested = [[[parameters]]]
+    copy: Tree = orjson.loads(orjson.dumps(nested))[0][0][0]
+    return copy
+
+
 async def _perform(handle: Handle, request: ApiRequest) -> bytes | ApiError | None:
     """Return the answer, None if a fault has dropped it."""
     try:
@@ -328,9 +335,9 @@ async def _perform(handle: Handle, request: ApiRequest) -> bytes | ApiError | No
 
 
 def _tables_at_risk(operation: str, parameters: Tree) -> frozenset[str]:
-    """Return what a request may have changed although a part of it cannot be read. "" stands for all tables."""
+    """Return what a request may have changed although a part of it cannot be read."""
     if operation != "BatchExecuteStatement":
-        return frozenset({""})
+        return ALL_TABLES
     parts = accesses_of(operation, parameters)  # one with a problem has failed locally too
     return frozenset(part.table.name for part in parts if part.writes and part.table is not None)
 

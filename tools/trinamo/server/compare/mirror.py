@@ -16,6 +16,9 @@ from trinamo.server.upstream.names import ARN, Tree, with_tables
 from trinamo.world import Clock
 
 ASIDE_MAX: Final = 10_000
+ANY_TABLE: Final = ""
+"""The name in `Mirror.aside` that stands for every table."""
+ALL_TABLES: Final = frozenset({ANY_TABLE})
 
 _log = Logger("trinamo.upstream")
 
@@ -27,7 +30,7 @@ class Mirror:
         self.engine = engine
         self.history = WriteLog()
         self.aside: dict[str, str] = {}
-        """Why a table is set aside. The name "" stands for all tables."""
+        """Why a table is set aside, by its name."""
         self.sort_keys: dict[tuple[str, str], tuple[str, ...]] = {}
         """By table and index."""
         self._expiring: dict[str, str] = {}  # the attribute of each table's time to live
@@ -58,10 +61,10 @@ class Mirror:
         return self._arn_head + table[arn.start(2) :]
 
     def why_aside(self, tables: frozenset[str]) -> str | None:
-        return next((self.aside[name] for name in ("", *tables) if name in self.aside), None)
+        return next((self.aside[name] for name in (ANY_TABLE, *tables) if name in self.aside), None)
 
     def set_aside(self, tables: frozenset[str], reason: str) -> None:
-        for name in tables if len(self.aside) < ASIDE_MAX else ("",):
+        for name in tables if len(self.aside) < ASIDE_MAX else ALL_TABLES:
             self.aside.setdefault(name, reason)
 
     def record(self, write: Write) -> None:
@@ -112,7 +115,7 @@ class Mirror:
         await self.reset()
         self.aside = dict(aside)
         if not history.is_complete:
-            self.aside[""] = "a snapshot has too much data to be written again"
+            self.aside[ANY_TABLE] = "a snapshot has too much data to be written again"
         for write in history.writes:
             try:
                 if (reason := self.why_aside(write.tables)) is not None:
