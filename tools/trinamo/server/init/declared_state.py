@@ -33,6 +33,7 @@ from trinamo.server.init.state import (
     REGISTER,
     STREAM,
     TABLE,
+    ScalingKey,
     TableState,
     policy_text,
     scaling_of,
@@ -157,7 +158,7 @@ def _tracking_target(key: TargetKey, update: Request, spec: TableSpec) -> Scalab
     return changes.with_policy(policy, found._replace(target=target)) if tracking else target
 
 
-def _scaling(targets: Mapping[TargetKey, ScalableTarget]) -> dict[tuple[str, str, str, str], Request]:
+def _scaling(targets: Mapping[TargetKey, ScalableTarget]) -> dict[ScalingKey, Request]:
     """Describe targets, policies and actions as the API would, in the form of `TableState.scaling`."""
     all_targets = targets.values()
     return scaling_of(

@@ -24,6 +24,7 @@ from trinamo.server.init.state import (
     STREAM,
     TABLE,
     TARGET_NAMES,
+    ScalingKey,
     TableState,
 )
 from trinamo.server.init.tables import InitialTable, Request
@@ -100,17 +101,17 @@ class Comparison:
     def of_table(self) -> Iterator[Difference]:
         """Yield the differences of the table in its first Region, except for its list of replicas."""
         yield from self._keys()
-        yield from self._scaling(removals=True)
-        yield from self._indexes(removals=True)
+        yield from self._removed_scaling()
+        yield from self._removed_indexes()
         yield from self._billing_mode()
         yield from self._units()
-        yield from self._indexes(removals=False)
+        yield from self._added_indexes()
         yield from self._stream()
         yield from self._time_to_live()
         yield from self._table_class()
         yield from self._settings_replication()
         yield from self._local_settings()
-        yield from self._scaling(removals=False)
+        yield from self._declared_scaling()
 
     def of_replica(self, home: str) -> Iterator[Difference]:
         """Yield the differences in those settings that a replica does not share with the table in the Region `home`."""
@@ -162,20 +163,37 @@ class Comparison:
         for name in found | wanted:
             yield name, _index(self.found, found.get(name)), _index(self.wanted, wanted.get(name))
 
-    def _indexes(self, *, removals: bool) -> Iterator[Difference]:
+    def _removed_indexes(self) -> Iterator[Difference]:
+        """Yield the indexes that are not declared, or are declared differently."""
         for kind, (setting, noun, member) in _CHANGEABLE_INDEXES.items():
             for name, old, new in self._definitions(kind):
-                if old == new or removals != (old is not None):
-                    continue
-                declared = self._declared(kind).get(name, {})
-                types = {each: self.wanted.types[each] for each in _attributes(declared)}
-                definitions = [{"AttributeName": each, "AttributeType": types[each]} for each in types]
-                step: Step | None = self._update(**{member: [{"Delete": {"IndexName": name}}]})
-                if not removals:
-                    step = self._update(**{member: [{"Create": declared}]}, AttributeDefinitions=definitions)
-                if any(types.get(each, code) != code for each, code in self._fixed_types().items()):
-                    step = None
-                yield Difference(setting, f"{noun} {name}", old, new, step, name=name)
+                if old is not None and old != new:
+                    deletion = self._update(**{member: [{"Delete": {"IndexName": name}}]})
+                    step = deletion if self._can_create(kind, name) else None
+                    yield Difference(setting, f"{noun} {name}", old, new, step, name=name)
+
+    def _added_indexes(self) -> Iterator[Difference]:
+        for kind, (setting, noun, member) in _CHANGEABLE_INDEXES.items():
+            for name, old, new in self._definitions(kind):
+                if old is None:
+                    types = self._key_types(kind, name)
+                    creation = self._update(
+                        **{member: [{"Create": self._declared(kind).get(name, {})}]},
+                        AttributeDefinitions=[
+                            {"AttributeName": each, "AttributeType": types[each]} for each in types
+                        ],
+                    )
+                    step = creation if self._can_create(kind, name) else None
+                    yield Difference(setting, f"{noun} {name}", old, new, step, name=name)
+
+    def _key_types(self, kind: str, name: str) -> dict[str, str]:
+        """Return the declared types of the attributes in an index's key. An undeclared index has none."""
+        return {each: self.wanted.types[each] for each in _attributes(self._declared(kind).get(name, {}))}
+
+    def _can_create(self, kind: str, name: str) -> bool:
+        """Whether the existing table allows the declared index. If it does not, the old index must stay too."""
+        types = self._key_types(kind, name)
+        return all(types.get(each, code) == code for each, code in self._fixed_types().items())
 
     def _declared(self, kind: str) -> dict[str, Request]:
         return {each["IndexName"]: each for each in self.table.creation.get(kind) or ()}
@@ -223,7 +241,7 @@ class Comparison:
         """Yield an index or "", a kind of throughput, and its present and its new units."""
         if self.found.billing_mode != self.wanted.billing_mode:
             return
-        scaled = {key[:2] for state in (self.found, self.wanted) for key in state.scaling}
+        scaled = {key.target for state in (self.found, self.wanted) for key in state.scaling}
         for name, found, wanted in self._holders():
             for member in _UNITS:
                 old, new = _units_of(found, member), _units_of(wanted, member)
@@ -270,8 +288,8 @@ class Comparison:
     def _own_scaling(self) -> Iterator[Difference]:
         """Application Auto Scaling would change the reads of all replicas. Writes are always scaled alike."""
         for index, _, _ in self._holders():
-            target = self.wanted.scaling.get((index, READ, REGISTER, ""))
-            policy = self.wanted.scaling.get((index, READ, PUT_POLICY, ""), {})
+            target = self.wanted.scaling.get(ScalingKey(index, READ, REGISTER))
+            policy = self.wanted.scaling.get(ScalingKey(index, READ, PUT_POLICY), {})
             update: Request = {"AutoScalingDisabled": True}
             if target is not None:
                 tracking = dict(policy.get(_TRACKING, {}))
@@ -285,40 +303,45 @@ class Comparison:
             step = self._step(
                 "UpdateTableReplicaAutoScaling", ReplicaUpdates=[{"RegionName": self.region, **own}]
             )
-            for removals in True, False:
-                differences = self._scaling(removals=removals, of=(index, READ))
-                yield from (attrs.evolve(each, step=step) for each in differences)
+            differences = *self._removed_scaling(of=(index, READ)), *self._declared_scaling(of=(index, READ))
+            yield from (attrs.evolve(each, step=step) for each in differences)
 
-    def _scaling(self, *, removals: bool, of: tuple[str, str] | None = None) -> Iterator[Difference]:
-        """With `of`, compare only the target and the policy of this index and capacity."""
+    def _scaling_keys(self, of: tuple[str, str] | None) -> list[ScalingKey]:
+        """With `of`, return only the target and the policy of this index and capacity."""
         if "scaling" in self.found.unread:
-            return
-        found, wanted = self.found.scaling, self.wanted.scaling
-        for key in found | wanted:
-            index, capacity, operation, name = key
-            old, new = found.get(key), wanted.get(key)
-            noun, removal, members = _SCALING[operation]
-            if removals != (new is None) or (of is not None and (key[:2] != of or operation == PUT_ACTION)):
-                continue
-            if new is None:
-                if operation != REGISTER and (index, capacity, REGISTER, "") not in wanted:
-                    continue  # it is removed with its target
-                operation, request = removal, {each: found[key][each] for each in (*TARGET_NAMES, *members)}
-            else:
-                request = self._scaling_request(key)
-            subject = f"the {' '.join(filter(None, (noun, name)))} for {capacity.lower()}s{_of_index(index)}"
-            step = AUTO_SCALING_PREFIX + operation, deepcopy(request)
-            yield from _if_different(
-                Setting.SCALING, subject, _scaling_text(old), _scaling_text(new and request), step
-            )
+            return []
+        keys = list(self.found.scaling | self.wanted.scaling)
+        return (
+            keys if of is None else [key for key in keys if key.target == of and key.operation != PUT_ACTION]
+        )
 
-    def _scaling_request(self, key: tuple[str, str, str, str]) -> Request:
+    def _removed_scaling(self, of: tuple[str, str] | None = None) -> Iterator[Difference]:
+        wanted = self.wanted.scaling
+        for key in self._scaling_keys(of):
+            goes_with_target = key.operation != REGISTER and ScalingKey(*key.target, REGISTER) not in wanted
+            if key not in wanted and not goes_with_target:
+                old, (_, removal, members) = self.found.scaling[key], _SCALING[key.operation]
+                request = {each: old[each] for each in (*TARGET_NAMES, *members)}
+                step = AUTO_SCALING_PREFIX + removal, deepcopy(request)
+                yield Difference(Setting.SCALING, _scaling_subject(key), _scaling_text(old), None, step)
+
+    def _declared_scaling(self, of: tuple[str, str] | None = None) -> Iterator[Difference]:
+        """Yield the additions and the changes."""
+        for key in self._scaling_keys(of):
+            if key in self.wanted.scaling:
+                old, new = self.found.scaling.get(key), self._scaling_request(key)
+                step = AUTO_SCALING_PREFIX + key.operation, deepcopy(new)
+                yield from _if_different(
+                    Setting.SCALING, _scaling_subject(key), _scaling_text(old), _scaling_text(new), step
+                )
+
+    def _scaling_request(self, key: ScalingKey) -> Request:
         """Return a declared request, with the limits that a scheduled action has set, and the present name of a policy."""
         request, old = dict(self.wanted.scaling[key]), self.found.scaling.get(key, {})
         if "PolicyName" in old:  # a target cannot have two policies
             request["PolicyName"] = old["PolicyName"]
         for other, action in self.wanted.scaling.items():
-            if other[:3] == (*key[:2], PUT_ACTION):
+            if other.target == key.target and other.operation == PUT_ACTION:
                 limits = action.get("ScalableTargetAction", {})
                 request |= {name: units for name, units in limits.items() if old.get(name) == units}
         return request
@@ -545,6 +568,12 @@ def _members(regions: list[str], witnesses: list[str], *, strong: bool) -> str |
 def _units_text(units: Request) -> str | None:
     named = zip(units.values(), ("read", "write"), strict=True)
     return " and ".join(f"{count:,} {kind} units" for count, kind in named if count) or None
+
+
+def _scaling_subject(key: ScalingKey) -> str:
+    noun, _, _ = _SCALING[key.operation]
+    named = f"{noun} {key.action_name}" if key.action_name else noun
+    return f"the {named} for {key.capacity.lower()}s{_of_index(key.gsi)}"
 
 
 def _scaling_text(request: Mapping[str, Any] | None) -> str | None:

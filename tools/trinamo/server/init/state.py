@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -35,6 +35,22 @@ _SCALING_MEMBERS: Final = {
 _ON: Final = ("ENABLED", "ENABLING")
 
 
+class ScalingKey(NamedTuple):
+    """Names one request that sets up auto scaling."""
+
+    gsi: str
+    """Empty for the table."""
+    capacity: str
+    """`Read` or `Write`."""
+    operation: str
+    action_name: str = ""
+    """The name of a scheduled action."""
+
+    @property
+    def target(self) -> tuple[str, str]:
+        return self.gsi, self.capacity
+
+
 @attrs.define
 class TableState:
     """A table in one Region, as it is or as it is declared. `described` is its TableDescription."""
@@ -48,8 +64,8 @@ class TableState:
     policies: dict[str, str] = attrs.Factory(dict)
     insights: dict[str, str] = attrs.Factory(dict)
     """The mode of Contributor Insights, by the name of an index, or "" for the table."""
-    scaling: dict[tuple[str, str, str, str], Request] = attrs.Factory(dict)
-    """The requests that set up auto scaling, by index, `Read` or `Write`, operation, and the name of a scheduled action."""
+    scaling: dict[ScalingKey, Request] = attrs.Factory(dict)
+    """The requests that set up auto scaling."""
     unread: dict[str, ApiError] = attrs.Factory(dict)
     """The fields that another engine does not report, with its error."""
 
@@ -96,14 +112,14 @@ def policy_text(document: str, region: str) -> str:
     return shown_document(document, aws_partition(region))
 
 
-def scaling_of(*described: Iterable[Request]) -> dict[tuple[str, str, str, str], Request]:
+def scaling_of(*described: Iterable[Request]) -> dict[ScalingKey, Request]:
     """Return `TableState.scaling` for the descriptions of targets, policies and scheduled actions."""
     found = {}
     for (operation, members), entries in zip(_SCALING_MEMBERS.items(), described, strict=True):
         for entry in entries:
             _, index, capacity = named_target(entry)
             request = {name: entry[name] for name in (*TARGET_NAMES, *members) if name in entry}
-            found[index, capacity, operation, entry.get("ScheduledActionName", "")] = request
+            found[ScalingKey(index, capacity, operation, entry.get("ScheduledActionName", ""))] = request
     return found
 
 
@@ -145,7 +161,7 @@ def _optional(state: TableState, field: str) -> Iterator[None]:
             state.unread[field] = error
 
 
-async def _read_scaling(ask: Ask, state: TableState) -> dict[tuple[str, str, str, str], Request]:
+async def _read_scaling(ask: Ask, state: TableState) -> dict[ScalingKey, Request]:
     table = f"table/{state.name}"
     ids = [table, *(f"{table}/index/{name}" for name in state.indexes("GlobalSecondaryIndexes"))]
 
