@@ -65,8 +65,14 @@ def made_up_schema(request: Request) -> TableSchema | None:
     # Two attributes that the key condition fixes, outside an index, are a partition key and a sort key.
     names_one_item = len(fixed) > 1 and not part.index
     key = tuple(fixed) if names_one_item else (_UNKNOWN_KEY, *list(varying_names)[:1])
-    # The table has no indexes and no replicas, and its keys are strings.
-    return TableSchema(key, {}, dict.fromkeys(key, "S"), True, frozenset(), 0.0)
+    return TableSchema(
+        key,
+        indexes={},
+        types=dict.fromkeys(key, "S"),
+        on_demand=True,
+        lagging_regions=frozenset(),
+        mean_item_size=0.0,
+    )
 
 
 def _texts(page: Tree) -> Tree:
@@ -198,11 +204,14 @@ class Replay:
 
 
 def _part_of(batch: Request, table: str, sent: ApiRequest) -> list[Tree]:
-    """Return the items for some keys of a batch. An item without its key belongs to the key at its position."""
+    """Return the items for some keys of a batch."""
     keys = [part.attributes or {} for part in batch.accesses if part.name == table] or [{}]
     wanted = [part.attributes for part in sent.accesses if part.name == table]
-    return [
-        item
-        for at, item in enumerate(batch.response["Responses"][table])
-        if next((key for key in keys if key.items() <= item.items()), keys[at % len(keys)]) in wanted
-    ]
+    items = batch.response["Responses"][table]
+    return [item for position, item in enumerate(items) if _key_of(item, position, keys) in wanted]
+
+
+def _key_of(item: Tree, position: int, keys: Sequence[Tree]) -> Tree:
+    """Return the requested key that an item contains. A mock's item may lack its key, and then gets the one at its position."""
+    contained = (key for key in keys if key.items() <= item.items())
+    return next(contained, keys[position % len(keys)])
