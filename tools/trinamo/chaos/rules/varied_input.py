@@ -39,7 +39,11 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         return
     for request in (each for each in call.first_requests() if not each.error):
         # Each input is a place within the arguments, and the value there. The empty place is the whole of the arguments.
-        inputs = (each for each in places(call.subject.arguments) if each[0] and _follows(request, each[1]))
+        inputs = (
+            (place, value)
+            for place, value in places(call.subject.arguments)
+            if place and _follows(request, value)
+        )
         for place, value in islice(inputs, INPUTS_MAX):
             experiment = partial(
                 _optional_key if isinstance(value, str) else _collection, call, request, place, value
@@ -76,9 +80,11 @@ def _follows(request: Request, value: Any) -> bool:
     if row_of(request.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
         sent = " ".join(scalars([each.attributes for each in request.accesses]))
         return any(each in sent for each in scalars(value[0]))
-    # All values of the list must be in a stored set or among the operands. A list or map operand would store it as it is.
     sets = [each for each in (part.attributes or {}).values() if each.keys() & {"SS", "NS"}]
-    return scalars(value) <= scalars([*sets, *(each for each in operands if not each.keys() & {"L", "M"})])
+    # A list or map operand would store the list as it is.
+    flat_operands = [each for each in operands if not each.keys() & {"L", "M"}]
+    sent_values = scalars([*sets, *flat_operands])
+    return scalars(value).issubset(sent_values)
 
 
 def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) -> Experiment:
@@ -125,9 +131,12 @@ def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: A
         and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)
         and count == len(variant) - 1
     )
-    is_silent = not run.result.failed and str(count) not in scalars(run.result.value)
-    is_returned = bool(is_cut and (scalars(variant[-1]) - scalars(value)) & scalars(run.result.value))
-    return f"the call wrote only {count} items" if is_cut and is_silent and not is_returned else None
+    if not is_cut or run.result.failed:
+        return None
+    returned = scalars(run.result.value)
+    only_in_last_element = scalars(variant[-1]) - scalars(value)
+    is_told = str(count) in returned or not returned.isdisjoint(only_in_last_element)
+    return None if is_told else f"the call wrote only {count} items"
 
 
 def _optional_key(call: ExaminedCall, request: Request, place: Place, value: str) -> Experiment:
