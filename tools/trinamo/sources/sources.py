@@ -145,18 +145,29 @@ class Sources:
             for depth, line in enumerate(takewhile(self._passes_errors_on, own(finding.lines)))
             if (file := self._file(line))
         ]
-        catches = []
-        for any_loop_retries in (False, True):  # comments and baselines may name the handler of version 0.16
-            if (found := hiding_handler(finding.kind, frames, any_loop_retries=any_loop_retries)) is None:
-                return finding
-            (depth, file), handler = found
-            if finding.kind in file.accepted_at(handler):
-                return None
-            guarded, *callers = finding.lines[depth:]
-            line = attrs.evolve(self.located(attrs.evolve(guarded, line=handler.index + 1)), in_test=False)
-            catches.append((line, *callers))
-        catch, earlier = catches
+        found = hiding_handler(finding.kind, frames)
+        if found is None:
+            return finding
+        if (catch := self._catch(finding, *found)) is None:
+            return None
+        # Comments and baselines may name the handler that version 0.16 found.
+        found_earlier = hiding_handler(finding.kind, frames, any_loop_retries=True)
+        if found_earlier is None:
+            return finding
+        if (earlier := self._catch(finding, *found_earlier)) is None:
+            return None
         return attrs.evolve(finding, catch=catch, earlier_catch=() if earlier == catch else earlier)
+
+    def _catch(
+        self, finding: Finding, frame: tuple[int, _File], handler: Handler
+    ) -> tuple[Location, ...] | None:
+        """Return the line of a handler, followed by those of its callers. Return None if a comment accepts the finding there."""
+        depth, file = frame
+        if finding.kind in file.accepted_at(handler):
+            return None
+        guarded, *callers = finding.lines[depth:]
+        line = attrs.evolve(self.located(attrs.evolve(guarded, line=handler.index + 1)), in_test=False)
+        return line, *callers
 
     def _passes_errors_on(self, line: Location) -> bool:
         """Whether the error of the call at a line reaches the code around it. That of a dropped promise in JavaScript
