@@ -1,4 +1,11 @@
-"""The rules of a pydantic field, taken from the core schema of its class. pydantic is not imported here."""
+"""The rules of a pydantic field, taken from the core schema of its class. pydantic is not imported here.
+
+pydantic compiles a class to its *core schema*, a tree of dicts that each have a "type". A default or a validator is a
+*layer*: a dict that wraps the field's own schema in its member "schema". A "definition-ref" points into the class's list of
+`definitions`. pydantic_core can build a validator or a serializer from any subtree, so one value can be checked without an
+object of its class. A validator of the `_EARLY` types sees the raw value before the rules of its parts do, and may change it.
+Those parts are *prepared*: their own rules cannot tell whether a stored value can be read.
+"""
 
 import functools
 import sys
