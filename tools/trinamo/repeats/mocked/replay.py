@@ -8,9 +8,9 @@ place:
 3. The rules need a schema to vary a response, and a mock has none. So `made_up_schema` guesses one.
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 import attrs
 import orjson
@@ -211,7 +211,7 @@ def _part_of(batch: Request, table: str, sent: ApiRequest) -> list[Tree]:
     return [item for position, item in enumerate(items) if _key_of(item, position, keys) in wanted]
 
 
-def _key_of(item: Tree, position: int, keys: Sequence[Tree]) -> Tree:
+def _key_of(item: Tree, position: int, keys: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     """Return the requested key that an item contains. A mock's item may lack its key, and then gets the one at its position."""
     contained = (key for key in keys if key.items() <= item.items())
     return next(contained, keys[position % len(keys)])
