@@ -1,4 +1,4 @@
-"""Gives some threads another time, in `time` and `datetime`. Simulations and chaos share it (docs/design/virtual-threads.md).
+"""Gives some threads another time, in `time` and `datetime`. Simulations and chaos share it (docs/design/simulate.md#virtual-threads).
 
 Within `clocks_from(source)`, each function that reads the time or sleeps has a wrapper. The wrapper asks `source` for the
 `ThreadClock` of the present thread. If there is none, it calls the original, so all other threads keep the real time.

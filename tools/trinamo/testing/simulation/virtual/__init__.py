@@ -1,4 +1,4 @@
-"""A deterministic world for unedited code: one thread runs at a time, in virtual time (docs/design/virtual-threads.md).
+"""A deterministic world for unedited code: one thread runs at a time, in virtual time (docs/design/simulate.md#virtual-threads).
 
     with VirtualWorld(seed=1, wall=2e9) as world:
         strand = world.spawn("A", lambda: time.sleep(60))
