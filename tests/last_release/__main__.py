@@ -52,13 +52,14 @@ def extract(release, folder):
         (folder / release["commit"]).mkdir(parents=True)
     for name in harness:
         write_if_changed(folder / name, (ROOT / name).read_bytes())
-    contents, unused = {}, set(release["renamed"])
+    replacements = release["renamed"] | release["reworded"]
+    contents, unused = {}, set(replacements)
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         for member in filter(tarfile.TarInfo.isfile, files):
             contents[member.name] = content = files.extractfile(member).read()
             if member.name.startswith("tests/") and member.name.endswith(".py"):
                 text = content.decode()
-                for old, new in release["renamed"].items():
+                for old, new in replacements.items():
                     if old in text:
                         unused.discard(old)
                         text = text.replace(old, new)
