@@ -105,6 +105,14 @@ def test_parallel_go_tests_get_no_verdict_if_they_only_change_places(tmp_path, s
     assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
 
 
+@pytest.mark.parametrize(("go_flags", "status"), [("-p=1 -parallel=1", 0), ("-parallel=1 -parallel=4", 1)])
+def test_go_flags_in_the_environment_can_make_a_run_serial(tmp_path, monkeypatch, go_flags, status):
+    monkeypatch.setenv("GOFLAGS", go_flags)
+    (tmp_path / "shop_test.go").write_text("dynamodb t.Parallel()")
+    result = chaos_under("go", tmp_path, "ssrrere", "ssreerr")
+    assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
+
+
 @pytest.mark.parametrize("runner", ["mvnw", "check"])
 def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict(tmp_path, runner):
     result = chaos_under(runner, tmp_path, "ssrrere", "ssreerr")
