@@ -4,13 +4,16 @@ import asyncio
 import re
 import threading
 import time
+from contextlib import suppress
 from functools import partial
 
 import anyio
 import boto3
 import pytest
 import trio
+from boto3.dynamodb.conditions import Attr
 from botocore.config import Config
+from botocore.exceptions import BotoCoreError, ClientError
 
 from testing.simulation.support import NOWHERE, Runner, add, fails, passes, plan_in, read
 from testing.simulation.test_clients import with_aiobotocore
@@ -134,12 +137,67 @@ def runs_in(summary):
     return int(re.match(r"passed (\d+)", summary)[1])
 
 
+def claim(name):
+    """Take the job if its lease has ended."""
+    now = int(time.time())
+    try:
+        impatient.put_item(
+            Item={"id": "job", "holder": name, "until": now + 20},
+            ConditionExpression=Attr("id").not_exists() | Attr("until").lt(now),
+        )
+    except impatient.meta.client.exceptions.ConditionalCheckFailedException:
+        return False
+    return True
+
+
+def unfenced(sim):
+    """A worker still acts after another has taken over its job."""
+    acts = []
+
+    def work(name, start_s):
+        time.sleep(start_s)
+        if claim(name):
+            acts.append(name)
+
+    sim.together(partial(work, "a", 0), partial(work, "b", 30))
+    assert acts != ["b", "a"] or read("job")["holder"] == "a"
+
+
+def quick_claims(sim):
+    """The read timeout limits how long a claim takes. Only a pause can exceed that limit."""
+    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+
+    def work(start_s):
+        time.sleep(start_s)
+        began = time.time()
+        with suppress(BotoCoreError, ClientError):
+            table.put_item(Item={"id": "job", "at": start_s}, ConditionExpression=Attr("done").not_exists())
+        assert time.time() - began < 2
+
+    sim.together(partial(work, 0), partial(work, 5))
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [{}, {"runs": 8}, {"faults": ["pause"]}])
-def test_the_search_finds_a_pause_and_says_how_to_leave_it_out(options):
-    report = fails(watched, **options)
-    assert plan_in(report) == "A1:pause"
-    assert "THE CALLER IS PAUSED before sending it" in report
+@pytest.mark.parametrize(("test", "runs"), [(watched, None), (watched, 8), (quick_claims, None)])
+def test_by_default_a_pause_that_only_takes_time_is_advice(test, runs):
+    summary = passes(test, runs=runs)
+    assert summary.count("advice: the test would fail with A1:pause,") == 1
+    assert 'add "pause" to faults=' in summary
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("test", "options", "plan"),
+    [
+        (unfenced, {}, "A1:pause_after"),
+        (watched, {"faults": ["pause"]}, "A1:pause"),
+    ],
+)
+def test_the_search_finds_a_pause_and_says_how_to_leave_it_out(test, options, plan):
+    report = fails(test, **options)
+    assert plan_in(report) == plan
+    assert "THE CALLER IS PAUSED before" in report
     assert "needs a pause of A" in report
     assert "pauses=False" in report
 

@@ -8,6 +8,7 @@ A fault's *size* is the number after its name in a token, such as the writes tha
     choices     the planned or random faults of one run
     conflicts   which requests can have a transaction conflict
     pages       which short pages can fail a test
+    pauses      which pauses can fail a test
     polling     recognizes a request that only polls
 
 Of its sibling packages it may import `verdicts`.
