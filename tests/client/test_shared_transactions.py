@@ -74,6 +74,21 @@ async def test_a_table_of_another_cluster_is_rejected(autojump_clock):
         assert await taken(db) == await taken(other) == []
 
 
+class Proxy:
+    def __init__(self, cluster):
+        self.call = cluster.call
+
+
+@pytest.mark.parametrize("target_of", [lambda cluster: cluster.via("n1"), Proxy], ids=["via", "proxy"])
+async def test_another_way_into_one_cluster_leads_to_the_same_table(autojump_clock, target_of):
+    async with seats() as (cluster, db), seats() as (_, other), connect(target_of(cluster)) as second:
+        async with second.transaction() as t:
+            t.put(db.table("seats"), {"id": "a"})
+        with pytest.raises(ValueError, match="another table"):
+            await second.transact_get((other.table("seats"), {"id": "a"}))
+        assert await taken(db) == ["a"]
+
+
 @pytest.mark.slow
 async def test_two_clients_of_one_database_share_their_tables(caplog):
     losses.report.cache_clear()

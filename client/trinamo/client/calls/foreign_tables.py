@@ -11,7 +11,6 @@ import attrs
 from trinamo.client.calls.caller import Caller
 from trinamo.client.codec import losses
 from trinamo.client.errors import ClientError, ResourceNotFound
-from trinamo.client.network.address import IN_PROCESS
 
 _IDENTIFYING: Final = ("TableArn", "TableId", "CreationDateTime")
 _CONFIRMED_MAX: Final = 1_024
@@ -31,7 +30,7 @@ async def check_same_table(client: Caller, owner: Caller, table: str) -> None:
     ):  # the program cannot mean that client, so the table gives only its name and converters
         _report_unconfirmed(table, "its client is closed")
         return
-    if ours.endpoint == theirs.endpoint == IN_PROCESS and ours.cluster != theirs.cluster:
+    if ours.is_cluster and theirs.is_cluster and ours.target != theirs.target:
         raise error  # with one seed and a frozen clock, their tables have equal descriptions
     try:
         is_same = await _identity(client, table) == await _identity(owner, table)
