@@ -104,6 +104,17 @@ def test_an_import_that_misses_a_variable_names_the_setting(tmp_path, conftest):
     assert printed.count(HINT) == 1, printed
 
 
+def test_a_variable_that_the_project_removes_stays_removed(tmp_path):
+    files = {
+        "template.yaml": TEMPLATE,
+        "conftest.py": "import os\ndel os.environ['TABLE_NAME']",
+        "test_default.py": "import os\nos.environ['LATER'] = '1'\n"
+        "def test_it(): assert 'TABLE_NAME' not in os.environ and 'ARCHIVE' in os.environ",
+    }
+    write(tmp_path, files)
+    assert "1 passed in" in (printed := pytest_run(tmp_path, TABLES, VARIABLES)), printed
+
+
 OTHER_ERRORS = """
 import os
 def test_another_variable(): os.environ["LOG_LEVEL"]
