@@ -402,6 +402,28 @@ async def test_a_list_for_a_set_field_is_stored_as_a_set(autojump_clock, table, 
     assert (await plants.update(KEY, Add("labels", {"new"}))).labels == {"new"}
 
 
+@dataclass
+class Tray:
+    id: str
+    labels: set[str] = field(default_factory=set)
+
+
+async def test_an_empty_list_for_a_set_field_still_creates_the_item(autojump_clock, db, table):
+    clear = Set("labels", [])
+    assert await table.update({"id": "a"}, clear, into=Tray) == Tray("a")
+    assert await table.entity(Tray, key={"id": "{id}"}).update({"id": "b"}, clear, upsert=True) == Tray("b")
+    async with db.transaction() as t:
+        t.update(table, {"id": "c"}, clear, of=Tray)
+    assert await table.get({"id": "c"}, consistent=True, into=Tray) == Tray("c")
+
+
+async def test_an_upsert_that_only_removes_says_that_it_created_nothing(autojump_clock, table):
+    trays = table.entity(Tray, key={"id": "{id}"})
+    with pytest.raises(ValueError, match="no Tray was created"):
+        await trays.update({"id": "a"}, Set("labels", set()), upsert=True)
+    assert await trays.update(KEY, Set("labels", set()), upsert=True) == Tray("fern")
+
+
 async def test_a_put_of_a_list_in_a_set_field_is_logged_and_still_matches(autojump_clock, table, log):
     await table.put(Plant("fern", 1, labels=["sun"]))
     assert "Pass a set" in log()[0]

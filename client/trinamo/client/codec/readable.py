@@ -60,13 +60,16 @@ def removal_error(root: Shape, target: Target) -> CannotLoad | None:
     return _error_at(root, target.steps[:-1], test)
 
 
-def as_set(target: Target, value: Any) -> Any:
-    """Return a list for a set field as a set, because `Add` and `Delete` fail on a stored list. Other values stay."""
+def as_set(target: Target, value: Any, *, may_create: bool = False) -> Any:
+    """Return a list for a set field as a set, because `Add` and `Delete` fail on a stored list. Other values stay.
+
+    So does an empty list in an update that `may_create` the item, because a removal creates none.
+    """
     if not isinstance(value, LISTS) or not all(isinstance(each, SetOf) for each in members_of(target.shape)):
         return value
     if not value and target.omits(set()):  # the attribute is removed, which must be read as an empty set
         read_as = target.field.absent or target.field.default
-        if read_as is None or read_as() != set():
+        if may_create or read_as is None or read_as() != set():
             return value
     try:
         return set(value)
