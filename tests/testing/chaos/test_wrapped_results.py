@@ -1,4 +1,4 @@
-"""A result in a response or another wrapper gets the verdict of the bare result."""
+"""A result in a response or another wrapper gets the verdict of the bare result, unless a correct cache may return it."""
 
 import pytest
 
@@ -39,7 +39,8 @@ pytestmark = pytest.mark.dynamodb(tables=[tables.table("kites")])
 # The functions of one body send the same requests. Each has its result, and whether its finding is confirmed.
 CASES = {
     "ensure_bare": (ENSURE, "None", True),
-    "ensure_in_a_response": (ENSURE, "{'statusCode': 204, 'headers': {'Vary': 'Origin'}}", True),
+    "warm_a_cache": (ENSURE, "{'statusCode': 204, 'headers': {'Vary': 'Origin'}}", False),
+    "cache_in_a_header": (ENSURE, "{'statusCode': 302, 'headers': {'Location': item['color']}}", False),
     "cache_in_a_response": (ENSURE, "{'statusCode': 200, 'body': item['color']}", False),
     "declined_bare": (REGISTER, "False", False),
     "declined_in_a_wrapper": (REGISTER, "{'ok': False}", False),
