@@ -101,6 +101,7 @@ def retries(tmp_path_factory):
         ("invalidate", "cacheGeneration", ">=", 0),
         ("bill", "imageGeneration", ">=", 0),
         ("use_quota", "imageGeneration", "<", 50),
+        ("avoid_overflow", "generation", "<", 2**53),
         ("revise", "revision", ">=", 0),
     ]:
         functions.append(ADDITION.format(name=name, number=number, test=test, bound=bound))
@@ -122,7 +123,12 @@ def test_a_locked_number_is_a_version_beside_new_data_and_a_count_without(retrie
 
 @pytest.mark.parametrize(
     ("name", "number"),
-    [("invalidate", "cacheGeneration"), ("bill", "imageGeneration"), ("revise", "revision")],
+    [
+        ("invalidate", "cacheGeneration"),
+        ("bill", "imageGeneration"),
+        ("revise", "revision"),
+        ("avoid_overflow", "generation"),
+    ],
 )
 def test_the_report_says_which_name_has_lowered_a_finding(retries, name, number):
     is_confirmed, text = only(retries, name)
