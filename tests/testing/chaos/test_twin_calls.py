@@ -201,8 +201,18 @@ def {name}({parameter}):
 HANDLERS = """
 from collections.abc import Mapping
 from aws_lambda_powertools.utilities.data_classes import DynamoDBStreamEvent, SQSEvent, event_source
+from aws_lambda_powertools.utilities.idempotency import DynamoDBPersistenceLayer, idempotent
 from aws_lambda_powertools.utilities.parser import event_parser
 from aws_lambda_powertools.utilities.parser.models import DynamoDBStreamModel
+
+once = idempotent(persistence_store=DynamoDBPersistenceLayer("rows", boto3_client=boto3.client("dynamodb", "us-east-1")))
+
+class Context:
+    get_remaining_time_in_millis = staticmethod(lambda: 30_000)
+
+class Repository:
+    def __init__(self):
+        self.dynamodb = client
 
 def new_key(event):
     rows.put_item(Item={"id": str(uuid.uuid4())})
@@ -245,6 +255,9 @@ def logs_and_counts(event):
         ("source", "@event_source(data_class=DynamoDBStreamEvent)", "event.records"),
         ("parsed", "@event_parser(model=DynamoDBStreamModel)", "event.Records"),
         ("queue_source", "@event_source(data_class=SQSEvent)", "event.records"),
+        ("source_once", "@once\n@event_source(data_class=DynamoDBStreamEvent)", "event.records"),
+        ("plain_once", "@once", "event['Records']"),
+        ("repositories", "", "event"),
         ("listed", "", "event"),
         ("listed_without_duplicates", "", "event"),
         ("listed_objects", "", "event"),
@@ -261,6 +274,9 @@ DELIVERIES = {
     "source": ("source(STREAM, None)", [True]),
     "parsed": ("parsed(STREAM, None)", [True]),
     "queue_source": ("queue_source(QUEUE, None)", [False]),
+    "source_once": ("source_once(STREAM, Context())", [False]),
+    "plain_once": ("plain_once(STREAM, Context())", [False]),
+    "repositories": ("repositories([Repository()])", []),
     "listed": ("listed([RECORD])", [False]),
     "listed_without_duplicates": ("listed_without_duplicates(list({'e1': RECORD}.values()))", [False]),
     "listed_objects": ("listed_objects(list(DynamoDBStreamEvent(STREAM).records))", [False]),

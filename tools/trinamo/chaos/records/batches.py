@@ -9,6 +9,7 @@ from trinamo.chaos.records.runs import Run
 
 RECORDS: Final = "Records"
 """The member of Lambda's event that has the batch."""
+_CHANGE: Final = frozenset({"Keys", "NewImage", "OldImage"})
 
 
 class Arrival(Enum):
@@ -39,7 +40,14 @@ def is_record(members: Mapping[Any, Any], *, is_in_event: bool) -> bool:
     """Whether these are the members of a stream record or of an SQS message. A chat's message may have a `messageId` too."""
     is_message = "receiptHandle" in members or (is_in_event and "messageId" in members)
     source = members.get("eventSource")
-    return "dynamodb" in members or is_message or (type(source) is str and source == "aws:sqs")
+    is_of_queue = is_message or (type(source) is str and source == "aws:sqs")
+    return is_of_queue or ("dynamodb" in members and (is_in_event or _has_a_change(members)))
+
+
+def _has_a_change(members: Mapping[Any, Any]) -> bool:
+    """Whether the member `dynamodb` is that of a stream record. In another object, it may be a client."""
+    change = members["dynamodb"]
+    return "eventID" in members or (type(change) is dict and not _CHANGE.isdisjoint(change))
 
 
 def _records(value: Any) -> Iterator[tuple[Place, dict[str, Any]]]:
