@@ -27,6 +27,12 @@ async def reserve_in_turn(seats, name, lock):
         if await seats.get({"id": name}, consistent=True):
             raise ValueError("taken")
         await seats.put({"id": name, "ticket": str(uuid.uuid4())})
+
+async def reserve_shielded(seats, name, lock):
+    import trio
+
+    with trio.CancelScope(shield=True):
+        await reserve_in_turn(seats, name, lock)
 """
 BEFORE_DEADLINE = """
 async def NAME(seats, name, now, deadline):
@@ -70,6 +76,9 @@ async def test_lock(seats):
         pass
 """
 OF_TRIO = """
+async def test_shielded_lock(seats):
+    await app.reserve_shielded(seats, "4c", trio.Lock())
+
 async def test_deadline(seats):
     await app.by_trio(seats, "4c", trio.current_time, trio.current_time() + 900)
 

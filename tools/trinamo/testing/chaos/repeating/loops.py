@@ -5,6 +5,7 @@ The test's loop stands still during the repeats, and its tasks must be able to g
 * Trio cannot wake a task of another run, and would lose it. So a repeat is abandoned just before it uses a nursery, channel,
   event or cancel scope that it has not created. That is noticed at the use, so it does not matter who holds the object.
 * A free lock may be shared. If a repeat is abandoned while it waits for one, it is canceled, and so leaves the lock's queue.
+  If a shield keeps it there, a second cancellation removes the repeat's shields.
 * An object of asyncio binds itself to the first loop that waits for it. That is undone after the repeat, except for
   an event: its waiter may be half done with a stream of the test, as in Starlette's middleware, so later repeats must fail.
 """
@@ -83,8 +84,17 @@ class RepeatLoop:
 
     async def _on_trio(self, call: Coroutine[Any, Any, Any]) -> Any:
         with trio.CancelScope() as scope:
-            self.cancel = partial(trio.lowlevel.current_trio_token().run_sync_soon, scope.cancel)
+            self.cancel = partial(
+                trio.lowlevel.current_trio_token().run_sync_soon, self._cancel_on_trio, scope
+            )
             return await call
+
+    def _cancel_on_trio(self, scope: trio.CancelScope) -> None:
+        if scope.cancel_called:
+            for each in self.created.values():
+                if isinstance(each, trio.CancelScope):
+                    each.shield = False
+        scope.cancel()
 
     async def _on_asyncio(self, call: Coroutine[Any, Any, Any]) -> Any:
         task = asyncio.current_task()
