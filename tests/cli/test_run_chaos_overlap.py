@@ -81,10 +81,10 @@ def test_serial_tests_get_a_verdict(tmp_path, first, later, has_remedy):
     assert (REMEDY in result.stderr) == has_remedy
 
 
-def chaos_under(name, tmp_path, first, later, *more):
+def chaos_under(name, tmp_path, first, later, *more, suite=SUITE):
     """Run the suite through a script that has the name of a runner."""
     project = Project(tmp_path)
-    (tmp_path / "test_shop.py").write_text(SUITE.format(first=first, later=later))
+    (tmp_path / "test_shop.py").write_text(suite.format(first=first, later=later))
     (runner := tmp_path / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
     runner.chmod(0o755)
     flags = "--init", "shop.json", "--chaos", "--chaos-only", "lost_answer"
@@ -94,9 +94,11 @@ def chaos_under(name, tmp_path, first, later, *more):
 @pytest.mark.parametrize(
     ("source", "later", "status"),
     [
-        ("dynamodb t.Parallel()", "sseerrr", 1),
-        ("dynamodb t.Parallel()", "ssrrree", 0),
-        ("t.Parallel()", "sseerrr", 0),
+        ("dynamodb t.Parallel() t.Parallel()", "sseerrr", 1),
+        ("dynamodb t.Run( t.Parallel()", "sseerrr", 1),
+        ("dynamodb t.Parallel()", "sseerrr", 0),
+        ("dynamodb t.Parallel() t.Parallel()", "ssrrree", 0),
+        ("t.Parallel() t.Parallel()", "sseerrr", 0),
     ],
 )
 def test_parallel_go_tests_get_no_verdict_if_they_only_change_places(tmp_path, source, later, status):
@@ -105,10 +107,28 @@ def test_parallel_go_tests_get_no_verdict_if_they_only_change_places(tmp_path, s
     assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
 
 
+SHUFFLED_MAP = """
+import os
+from adapter import item, send
+
+is_first = not os.path.exists("cache")
+open("cache", "w").close()
+for name in {first!r} if is_first else {later!r}:
+    send("PutItem", Item=item(pk=name, sk="1"))
+    send("GetItem", Key=item(pk=name, sk="1"), ConsistentRead=True)
+"""
+
+
+def test_a_serial_loop_over_a_map_keeps_the_verdict_beside_parallel_tests(tmp_path):
+    (tmp_path / "shop_test.go").write_text("dynamodb t.Parallel() t.Parallel()")
+    result = chaos_under("go", tmp_path, "abc", "cab", suite=SHUFFLED_MAP)
+    assert (result.returncode, REMEDY in result.stderr) == (0, True), result.stderr
+
+
 @pytest.mark.parametrize(("go_flags", "status"), [("-p=1 -parallel=1", 0), ("-parallel=1 -parallel=4", 1)])
 def test_go_flags_in_the_environment_can_make_a_run_serial(tmp_path, monkeypatch, go_flags, status):
     monkeypatch.setenv("GOFLAGS", go_flags)
-    (tmp_path / "shop_test.go").write_text("dynamodb t.Parallel()")
+    (tmp_path / "shop_test.go").write_text("dynamodb t.Parallel() t.Parallel()")
     result = chaos_under("go", tmp_path, "ssrrere", "ssreerr")
     assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
 
@@ -129,6 +149,14 @@ def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict
         ("go test -parallel 1 ./...", {"a_test.go": "", "b/b_test.go": ""}, False),
         ("go test -p 1 -parallel 16 ./...", {"a_test.go": "t.Parallel()", "b/b_test.go": ""}, False),
         ("go test -p 1 -parallel 1 ./...", {"a_test.go": "t.Parallel()", "b/b_test.go": ""}, True),
+        ("go test ./...", {"db/a_test.go": "dynamodb", "math/b_test.go": "t.Parallel()"}, True),
+        ("go test ./...", {"db/a_test.go": "dynamodb", "api/b_test.go": 'import "shop/db"'}, False),
+        ("mvn test", {"pom.xml": "<forkCount>1</forkCount><!-- <parallel>all</parallel> -->"}, True),
+        ("mvn test", {"pom.xml": "<forkCount>1C</forkCount>"}, False),
+        ("mvn test", {"pom.xml": "<parallel>methods</parallel>"}, False),
+        ("mvn test", {"junit-platform.properties": "junit.jupiter.execution.parallel.enabled=false"}, True),
+        ("./gradlew test", {"build.gradle": "maxParallelForks = 1 // parallel = true is flaky"}, True),
+        ("./gradlew test --parallel", {}, False),
         ("mvn.cmd test", {"pom.xml": "<project/>"}, True),
         ("mvn -T 4 test", {"pom.xml": "<project/>"}, False),
         (

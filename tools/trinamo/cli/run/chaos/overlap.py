@@ -44,23 +44,27 @@ class Overlap:
     """The sites of a trace whose requests have come in another order. Shuffled tests explain that too."""
     _is_compared: bool = False
     """Whether any test lacks both a sandbox and a name."""
-    _has_moved_items: bool = False
-    """Whether some execution has begun to use the same items in another order."""
+    has_moved_items: bool = False
+    """Whether some execution has begun to use the same items in another order. A serial loop over a Go map does that too."""
+    _has_moved_sites: bool = False
+    """Whether that has also changed the order of the sites that use those items first."""
 
     def compare_items(self, usual: Sequence[Request], later: Sequence[Request]) -> None:
         """`later` may be a disturbed execution."""
-        first, second = _items_in_order(usual), _items_in_order(later)
-        common = set(first) & set(second)
-        orders = {tuple(item for item in items if item in common) for items in (first, second)}
+        first, second = _first_uses(usual), _first_uses(later)
+        before, after = (
+            [item for item in uses if item in first and item in second] for uses in (first, second)
+        )
         self._is_compared = True
-        self._has_moved_items |= len(orders) > 1
+        self.has_moved_items |= before != after
+        self._has_moved_sites |= [first[item] for item in before] != [first[item] for item in after]
 
     def is_suspected(self, coverage: Coverage) -> bool:
         """Whether the executions have differed in any way that overlap would explain."""
         reasons = set(coverage.unfinished.values())
         has_differed = not reasons.isdisjoint({Reason.DIFFERENT, Reason.UNREACHED, Reason.FLAKY})
         return self._is_compared and bool(
-            self._has_moved_items or self._reordered or self._crossed or has_differed
+            self._has_moved_sites or self._reordered or self._crossed or has_differed
         )
 
     def compare(self, usual: Sequence[Request], again: Sequence[Request]) -> None:
@@ -85,9 +89,13 @@ class Overlap:
         )
 
 
-def _items_in_order(requests: Sequence[Request]) -> list[Hashable]:
-    """Return the items in the order of their first use."""
-    return list(dict.fromkeys(item for request in requests for item in request.items))
+def _first_uses(requests: Sequence[Request]) -> dict[Hashable, Site]:
+    """Return the site that uses each item first, in the order of those uses."""
+    uses: dict[Hashable, Site] = {}
+    for request in requests:
+        for item in request.items:
+            uses.setdefault(item, request.site)
+    return uses
 
 
 def _unrepeatable(sites: Iterable[Site], coverage: Coverage) -> list[Site]:
