@@ -259,6 +259,12 @@ def test_the_flag_for_dynamodb_json_applies_to_expressions():
     }
 
 
+@pytest.mark.parametrize("value", ['{"N": "north"}', '{"SS": []}', '{"B": "?"}'])
+def test_a_guard_may_exclude_a_map_that_is_invalid_as_dynamodb_json(value):
+    result = run_in_process("item", "delete", "books", KEY, "--if", f"tags <> {value}")
+    assert (result.status, stored()) == (0, []), result.stderr
+
+
 def test_dynamodb_json_without_its_flag_is_a_map_with_a_warning():
     result = run_in_process("item", "update", "books", KEY, 'SET n = {"N": "6"}')
     assert "--dynamodb-json" in result.stderr

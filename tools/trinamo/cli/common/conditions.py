@@ -285,7 +285,8 @@ class _Readings:
     def foreign_value(self, operand: Operand) -> AttributeValue | None:
         """Return the value of a constant as Python spells it, or of DynamoDB JSON that lacks its flag."""
         if isinstance(operand, Value):
-            return typed_value(self.expressions.values[operand.placeholder])
+            typed = typed_value(self.expressions.values[operand.placeholder])
+            return typed if typed is not None and _is_valid(typed) else None
         text = (self.unquoted(operand) or "").lower()
         text = "null" if text == "none" else text
         return to_value(json.loads(text)) if text in _CONSTANTS else None
@@ -332,3 +333,14 @@ def _value_at(item: Item, path: _Names) -> AttributeValue | None:
     for name in path:
         value = (value or {}).get("M", {}).get(name)
     return value if path else None
+
+
+def _is_valid(value: AttributeValue) -> bool:
+    """Whether DynamoDB accepts a value. `{"N": "north"}` can only be meant as a map."""
+    from trinamo.model.requests.errors import ApiError
+    from trinamo.model.values.validation import read_attributes
+
+    try:
+        return read_attributes({"value": copy.deepcopy(value)}).error is None
+    except ApiError:
+        return False
