@@ -178,6 +178,28 @@ def quick_claims(sim):
     sim.together(partial(work, 0), partial(work, 5))
 
 
+def quick_read_after_a_limit(sim):
+    """Both callers pass a rate limiter, whose item looks like a lease."""
+    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+
+    def work(start_s):
+        time.sleep(start_s)
+        with suppress(BotoCoreError, ClientError):
+            table.put_item(Item={"id": "rate"}, ConditionExpression=Attr("full").not_exists())
+        began = time.time()
+        with suppress(BotoCoreError, ClientError):
+            table.get_item(Key={"id": "flag"}, ConsistentRead=True)
+        assert time.time() - began < 2
+
+    sim.together(partial(work, 0), partial(work, 5))
+
+
+@pytest.mark.slow
+def test_a_takeover_that_the_failure_does_not_need_is_advice():
+    assert "advice: the test would fail with A2:pause," in passes(quick_read_after_a_limit, runs=80)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("test", "runs"), [(watched, None), (watched, 8), (quick_claims, None)])
 def test_by_default_a_pause_that_only_takes_time_is_advice(test, runs):

@@ -2,13 +2,13 @@
 
 No program can keep a limit on time while it stands still, so such a failure shows no bug. The bug that a pause is for needs
 a *takeover*: the paused caller has written an item, such as a lease, and another caller's conditional write then changes it.
-A failure without a takeover becomes advice. So does a later failure of the same line, which the wait alone has broken before.
+A failure without a takeover becomes advice. So does one that also occurs if the other callers start too late to take over.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from trinamo.testing.simulation.injection.conflicts import used_items
-from trinamo.testing.simulation.plans import FaultKind
+from trinamo.testing.simulation.plans import FaultKind, LateStart, RunPlan
 from trinamo.testing.simulation.records import Attempt, RunRecord
 
 
@@ -23,22 +23,27 @@ def takes_over(write: Attempt, paused_caller: str, attempts: Iterable[Attempt]) 
     return any(item in items for each in own_writes for item in used_items(each, write.key_names))
 
 
-class PauseExcuses:
-    """The failures of one search that need no takeover."""
+def only_waits(record: RunRecord, follow: Callable[[RunPlan], RunRecord], hold_s: float) -> bool:
+    """Whether a run has failed with a pause, and its failure needs no takeover. `follow` makes a control run."""
+    paused = {each.caller for each in record.plan.faults if each.kind is FaultKind.PAUSE}
+    if record.error is None or not paused:
+        return False
+    if not record.has_takeover:
+        return True
+    control = follow(_with_others_late(record, paused, hold_s))
+    return control.failure == record.failure and not control.has_takeover
 
-    def __init__(self) -> None:
-        self._failures: set[object] = set()
 
-    def excuse(self, record: RunRecord) -> None:
-        """Turn a run's failure into a notice, unless it has no pause or needs a takeover."""
-        if record.error is None or not any(each.kind is FaultKind.PAUSE for each in record.plan.faults):
-            return
-        if record.has_takeover and record.failure not in self._failures:
-            return
-        if not self._failures:
-            record.notices.append(
-                f"advice: the test would fail with {record.plan}, in which a caller stands still, but none takes over "
-                'its item; to make that a failure, add "pause" to faults='
-            )
-        self._failures.add(record.failure)
-        record.error, record.error_place, record.remark = None, None, ""
+def _with_others_late(record: RunRecord, paused: set[str], hold_s: float) -> RunPlan:
+    times = [each.time for each in record.events]
+    late_ms = int((max(times) - min(times) + hold_s + 1) * 1_000)
+    own = (each for each in record.plan.starts if each.caller in paused)
+    others = (LateStart(name, late_ms) for name in record.callers if name not in paused)
+    return record.plan._replace(starts=(*own, *others))
+
+
+def pause_advice(plan: RunPlan) -> str:
+    return (
+        f"advice: the test would fail with {plan}, but that pause may only exceed a limit on time; "
+        'to make it a failure, add "pause" to faults='
+    )
