@@ -101,7 +101,7 @@ def retries(tmp_path_factory):
         ("invalidate", "cacheGeneration", ">=", 0),
         ("bill", "imageGeneration", ">=", 0),
         ("use_quota", "imageGeneration", "<", 50),
-        ("avoid_overflow", "generation", "<", 2**53),
+        ("avoid_overflow", "generation", "<", 65_535),
         ("revise", "revision", ">=", 0),
     ]:
         functions.append(ADDITION.format(name=name, number=number, test=test, bound=bound))
