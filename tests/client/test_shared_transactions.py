@@ -76,7 +76,10 @@ async def test_a_table_of_another_cluster_is_rejected(autojump_clock):
 
 class Proxy:
     def __init__(self, cluster):
-        self.call = cluster.call
+        self.call, self._cluster = cluster.call, cluster
+
+    def via(self, node):
+        return self._cluster.via(node)
 
 
 @pytest.mark.parametrize("target_of", [lambda cluster: cluster.via("n1"), Proxy], ids=["via", "proxy"])
