@@ -398,8 +398,6 @@ async def test_a_list_for_a_set_field_is_stored_as_a_set(autojump_clock, table, 
     await plants.update(KEY, Add("labels", {"dry"}), condition=Attr("labels") == ["sun"])
     await table.update(KEY, Set("labels", ("wet", "tall")), into=cls)
     assert (await table.update(KEY, Delete("labels", {"wet"})))["labels"] == {"tall"}
-    await plants.update(KEY, Set("labels", []))
-    assert (await plants.update(KEY, Add("labels", {"new"}))).labels == {"new"}
 
 
 @dataclass
@@ -415,6 +413,13 @@ async def test_an_empty_list_for_a_set_field_still_creates_the_item(autojump_clo
     async with db.transaction() as t:
         t.update(table, {"id": "c"}, clear, of=Tray)
     assert await table.get({"id": "c"}, consistent=True, into=Tray) == Tray("c")
+
+
+async def test_an_empty_list_for_a_set_field_stays_a_list(autojump_clock, table):
+    trays = table.entity(Tray, key={"id": "{id}"})
+    await trays.update(KEY, Set("labels", []))
+    await trays.update(KEY, Set("labels", ["new"]), condition=Attr("labels").size() == 0)
+    assert (await trays.update(KEY, Add("labels", {"old"}))).labels == {"new", "old"}
 
 
 async def test_an_upsert_that_only_removes_says_that_it_created_nothing(autojump_clock, table):

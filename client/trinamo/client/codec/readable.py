@@ -60,17 +60,14 @@ def removal_error(root: Shape, target: Target) -> CannotLoad | None:
     return _error_at(root, target.steps[:-1], test)
 
 
-def as_set(target: Target, value: Any, *, may_create: bool = False) -> Any:
+def as_set(target: Target, value: Any) -> Any:
     """Return a list for a set field as a set, because `Add` and `Delete` fail on a stored list. Other values stay.
 
-    So does an empty list in an update that `may_create` the item, because a removal creates none.
+    So does an empty list. An empty set would remove the attribute, and an update that only removes creates no item.
     """
-    if not isinstance(value, LISTS) or not all(isinstance(each, SetOf) for each in members_of(target.shape)):
+    is_filled_list = isinstance(value, LISTS) and len(value) > 0
+    if not is_filled_list or not all(isinstance(each, SetOf) for each in members_of(target.shape)):
         return value
-    if not value and target.omits(set()):  # the attribute is removed, which must be read as an empty set
-        read_as = target.field.absent or target.field.default
-        if may_create or read_as is None or read_as() != set():
-            return value
     try:
         return set(value)
     except TypeError:
