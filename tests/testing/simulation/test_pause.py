@@ -195,9 +195,29 @@ def quick_read_after_a_limit(sim):
     sim.together(partial(work, 0), partial(work, 5))
 
 
+def quick_duplicates(sim):
+    """Only a later caller reads, so that request is missing if the others start late."""
+    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+
+    def work(start_s):
+        time.sleep(start_s)
+        began = time.time()
+        with suppress(BotoCoreError, ClientError):
+            table.put_item(Item={"id": "rate"}, ConditionExpression=Attr("full").not_exists())
+            try:
+                table.put_item(Item={"id": "order"}, ConditionExpression=Attr("id").not_exists())
+            except table.meta.client.exceptions.ConditionalCheckFailedException:
+                table.get_item(Key={"id": "order"}, ConsistentRead=True)
+        assert time.time() - began < 4
+
+    sim.together(*(partial(work, start_s) for start_s in (0, 5, 10)))
+
+
 @pytest.mark.slow
-def test_a_takeover_that_the_failure_does_not_need_is_advice():
-    assert "advice: the test would fail with A2:pause," in passes(quick_read_after_a_limit, runs=80)
+@pytest.mark.parametrize(("test", "runs"), [(quick_read_after_a_limit, 80), (quick_duplicates, None)])
+def test_a_takeover_that_the_failure_does_not_need_is_advice(test, runs):
+    assert "advice: the test would fail with A" in passes(test, runs=runs)
 
 
 @pytest.mark.slow

@@ -2,7 +2,8 @@
 
 No program can keep a limit on time while it stands still, so such a failure shows no bug. The bug that a pause is for needs
 a *takeover*: the paused caller has written an item, such as a lease, and another caller's conditional write then changes it.
-A failure without a takeover becomes advice. So does one that also occurs if the other callers start too late to take over.
+A failure without a takeover becomes advice. So does one that also occurs in a control run, in which the other callers start
+too late to take over. A line that such a wait has broken once is not judged again.
 """
 
 from collections.abc import Callable, Iterable
@@ -23,15 +24,25 @@ def takes_over(write: Attempt, paused_caller: str, attempts: Iterable[Attempt]) 
     return any(item in items for each in own_writes for item in used_items(each, write.key_names))
 
 
-def only_waits(record: RunRecord, follow: Callable[[RunPlan], RunRecord], hold_s: float) -> bool:
-    """Whether a run has failed with a pause, and its failure needs no takeover. `follow` makes a control run."""
-    paused = {each.caller for each in record.plan.faults if each.kind is FaultKind.PAUSE}
-    if record.error is None or not paused:
-        return False
-    if not record.has_takeover:
+class PauseJudge:
+    """Judges the failures of one search. `follow` makes a control run."""
+
+    def __init__(self, follow: Callable[[RunPlan], RunRecord], hold_s: float) -> None:
+        self._follow = follow
+        self._hold_s = hold_s
+        self._excused: set[object] = set()
+
+    def excuses(self, record: RunRecord) -> bool:
+        """Whether a run has failed with a pause, and nothing shows that its failure needs a takeover."""
+        paused = {each.caller for each in record.plan.faults if each.kind is FaultKind.PAUSE}
+        if record.error is None or not paused:
+            return False
+        if record.has_takeover and record.failure not in self._excused:
+            control = self._follow(_with_others_late(record, paused, self._hold_s))
+            if control.failure != record.failure:
+                return False
+        self._excused.add(record.failure)
         return True
-    control = follow(_with_others_late(record, paused, hold_s))
-    return control.failure == record.failure and not control.has_takeover
 
 
 def _with_others_late(record: RunRecord, paused: set[str], hold_s: float) -> RunPlan:
