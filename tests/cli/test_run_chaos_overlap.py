@@ -176,6 +176,12 @@ def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict
         ("mvn -T 1 test", {}, True),
         ("mvn -T1C test", {}, False),
         ("./gradlew test", {"build.gradle": "/* maxParallelForks = 4 */"}, True),
+        ("go test ./...", {"order/a_test.go": "dynamodb", "m/b_test.go": 'json:"order" t.Parallel()'}, True),
+        ("go test ./e2e", {"db/a_test.go": "dynamodb", "e2e/b_test.go": ""}, True),
+        ("./gradlew test", {"build.gradle.kts": "detekt { parallel = true }"}, True),
+        ("./gradlew test", {"build.gradle.kts": 'properties["junit.parallel.enabled"] = "true"'}, False),
+        ("./gradlew test", {"build.gradle": "useTestNG { parallel 'methods' }"}, False),
+        ("mvn test", {"pom.xml": "<parallel>${mode}</parallel><forkCount>${forks}</forkCount>"}, True),
         ("mvn.cmd test", {"pom.xml": "<project/>"}, True),
         ("mvn -T 4 test", {"pom.xml": "<project/>"}, False),
         (

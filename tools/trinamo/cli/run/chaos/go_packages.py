@@ -7,23 +7,20 @@ from pathlib import Path
 from typing import Final
 
 _COMMENT: Final = re.compile(r"(^|\s)//[^\n]*")
-_IMPORTED_NAME: Final = re.compile(r'["/]([\w.-]+)"')
+_IMPORTED_NAME: Final = re.compile(r'/([\w.-]+)"')
 _MODULE_NAME: Final = re.compile(r"^module\s+(?:\S*/)?(\S+)", re.MULTILINE)
 
 
 def sources_under_test(arguments: Sequence[str], project: Path, *, or_any: bool = False) -> list[str]:
-    """Return the code of each such package. With `or_any`, all packages count if none names DynamoDB."""
+    """Return the code of each such package. With `or_any`, all tested packages count if none of them seems to send requests."""
     folders = {file.parent for file in project.rglob("*.go") if _is_own(file.parent.relative_to(project))}
     sources = {folder: "\n".join(map(_text_of, folder.glob("*.go"))) for folder in folders}
-    with_requests = _with_requests(sources) or (folders if or_any else set())
     paths = (each for each in arguments if each == "." or each.startswith("./"))
     patterns = [each for each in paths if (project / each.removesuffix("/...")).is_dir()]
-    return [
-        _COMMENT.sub("", sources[folder])
-        for folder in with_requests
-        if any(folder.glob("*_test.go"))
-        and (not patterns or any(_matches(each, project, folder) for each in patterns))
-    ]
+    named = {folder for folder in folders if any(_matches(each, project, folder) for each in patterns)}
+    tested = {folder for folder in (named if patterns else folders) if any(folder.glob("*_test.go"))}
+    chosen = tested & _with_requests(sources) or (tested if or_any else set())
+    return [_COMMENT.sub("", sources[folder]) for folder in chosen]
 
 
 def _is_own(folder: Path) -> bool:
