@@ -201,6 +201,12 @@ def test_a_call_that_uses_an_object_of_its_test_is_rerun_with_that_reason(on_tri
     assert "failed in the run for chaos" not in on_trio.output
 
 
+def test_a_repeat_that_cannot_start_a_task_leaves_no_coroutine_behind(tmp_path):
+    result = run(project(tmp_path, "trio", "trio", OF_TRIO), RACES, "-k", "test_library")
+    assert "never awaited" not in result.output
+    assert "reran whole tests for 1 request site: the call shares a nursery" in result.output, result.output
+
+
 def test_a_test_with_its_own_cluster_is_told_of_the_fixture(on_trio):
     assert "skipped 1 test: the test's client uses another cluster" in on_trio.output, on_trio.output
 

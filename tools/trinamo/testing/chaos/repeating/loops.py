@@ -12,10 +12,13 @@ The test's loop stands still during the repeats, and its tasks must be able to g
 
 import asyncio
 import gc
+import inspect
+import sys
 import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import partial
+from traceback import walk_stack
 from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final
 
@@ -150,8 +153,18 @@ def _use(original: Function, used: Any, /, *arguments: Any, **named: Any) -> Any
     if (loop := _loop_here()) is not None and loop.would_harm_test(used):
         caller = current_caller.get()
         caller.abandoned = caller.abandoned or Reason.TEST_LOOP
+        _close_unstarted_task()
         caller.stop_if_abandoned()
     return original(used, *arguments, **named)
+
+
+def _close_unstarted_task() -> None:
+    """anyio creates a task's coroutine before it asks the nursery. The warning that nobody awaited it could fail any later test."""
+    for frame, _ in walk_stack(sys._getframe()):
+        if str(frame.f_globals.get("__name__")).startswith("anyio."):
+            for value in frame.f_locals.values():
+                if inspect.iscoroutine(value) and inspect.getcoroutinestate(value) == inspect.CORO_CREATED:
+                    value.close()
 
 
 def _bind(original: Function, primitive: object) -> Any:
