@@ -163,10 +163,15 @@ def unfenced(sim):
     assert acts != ["b", "a"] or read("job")["holder"] == "a"
 
 
+def table_without_retries():
+    """Return a table whose requests take at most one second."""
+    config = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    return boto3.Session().resource("dynamodb", config=config, **NOWHERE).Table("items")
+
+
 def quick_claims(sim):
     """The read timeout limits how long a claim takes. Only a pause can exceed that limit."""
-    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
-    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+    table = table_without_retries()
 
     def work(start_s):
         time.sleep(start_s)
@@ -180,8 +185,7 @@ def quick_claims(sim):
 
 def quick_read_after_a_limit(sim):
     """Both callers pass a rate limiter, whose item looks like a lease."""
-    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
-    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+    table = table_without_retries()
 
     def work(start_s):
         time.sleep(start_s)
@@ -197,8 +201,7 @@ def quick_read_after_a_limit(sim):
 
 def quick_duplicates(sim):
     """Only a later caller reads, so that request is missing if the others start late."""
-    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
-    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+    table = table_without_retries()
 
     def work(start_s):
         time.sleep(start_s)
@@ -230,16 +233,16 @@ def test_by_default_a_pause_that_only_takes_time_is_advice(test, runs):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("test", "options", "plan"),
+    ("test", "options", "plan", "moment"),
     [
-        (unfenced, {}, "A1:pause_after"),
-        (watched, {"faults": ["pause"]}, "A1:pause"),
+        (unfenced, {}, "A1:pause_after", "it gets the response"),
+        (watched, {"faults": ["pause"]}, "A1:pause", "sending it"),
     ],
 )
-def test_the_search_finds_a_pause_and_says_how_to_leave_it_out(test, options, plan):
+def test_the_search_finds_a_pause_and_says_how_to_leave_it_out(test, options, plan, moment):
     report = fails(test, **options)
     assert plan_in(report) == plan
-    assert "THE CALLER IS PAUSED before" in report
+    assert f"THE CALLER IS PAUSED before {moment}" in report
     assert "needs a pause of A" in report
     assert "pauses=False" in report
 
