@@ -1,7 +1,7 @@
 """When the findings of each behavior of chaos are confirmed. The page of rules has these lines."""
 
 LEVELS = {
-    "duplicate_records": "Confirmed for a stream's event. Advice for SQS messages, a list of records, or a handler that may have noted the record outside DynamoDB.",
+    "duplicate_records": "Confirmed for a stream's event. Advice for SQS messages, a list of records, a handler under Powertools' `@idempotent`, or a handler that may have noted the record outside DynamoDB.",
     "empty_pages": "Confirmed if a loop stops or crashes at an empty page. An ignored cursor is graded as for `short_pages`.",
     "expired_item": "Advice.",
     "growing_item": "Advice.",
