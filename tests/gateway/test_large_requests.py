@@ -3,6 +3,8 @@
 import gc
 import sys
 import threading
+import tracemalloc
+from collections.abc import Callable
 from typing import Any
 
 import orjson
@@ -79,25 +81,44 @@ def test_a_text_with_too_many_values_is_not_parsed() -> None:
         parse(b"[" + b"{}," * 1_000_000 + b"{}]")
 
 
+def largest_step(work: Callable[[], None]) -> float:
+    """Return the largest share of its memory that `work` allocates or frees between two lines of Python."""
+    largest = 0
+
+    def trace(*_: Any) -> Any:
+        nonlocal largest, latest
+        before, latest = latest, tracemalloc.get_traced_memory()[0]
+        largest = max(largest, abs(latest - before))
+        return trace
+
+    first = latest = tracemalloc.get_traced_memory()[0]
+    other_trace = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        work()
+    finally:
+        sys.settrace(other_trace)
+    trace()
+    return largest / abs(latest - first)
+
+
 @pytest.mark.slow
-async def test_the_event_loop_runs_while_a_large_text_is_parsed_and_freed() -> None:
-    """It runs every millisecond. A single call into C would leave it two turns or three, however fast the machine is."""
+def test_a_large_text_is_parsed_and_freed_in_small_steps() -> None:
+    """No other thread runs during a call into C. Memory measures the work of such a call, however busy the machine is."""
     trees: list[Any] = []
-    for work in (lambda: trees.append(parse(NUMBERS)), lambda: free(trees.pop())):
-        turns = 0
-        done = trio.Event()
+    tracemalloc.start()
+    try:
+        assert largest_step(lambda: trees.append(parse(NUMBERS))) < 0.1
+        assert largest_step(lambda: free(trees.pop())) < 0.1
+    finally:
+        tracemalloc.stop()
 
-        async def count(done: trio.Event = done) -> None:
-            nonlocal turns
-            while not done.is_set():
-                turns += 1
-                await trio.lowlevel.checkpoint()
 
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(count)
-            await run_in_turn(work)
-            done.set()
-        assert turns > 10
+async def test_the_event_loop_runs_during_the_work_and_may_interrupt_it_every_millisecond() -> None:
+    def work() -> float:
+        return trio.from_thread.run_sync(sys.getswitchinterval)  # only a running loop can respond
+
+    assert await run_in_turn(work) == pytest.approx(0.001)
 
 
 @pytest.mark.slow
