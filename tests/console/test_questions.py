@@ -82,14 +82,19 @@ def test_a_deletion_shows_its_progress_and_says_where_it_ended(browser, user, en
     assert len(user.stored(HOME, "orders")) == len(IDS) - 25
 
 
-def test_cancel_stops_a_duplicate(browser, user):
+@pytest.mark.parametrize("response", ["while the dialog closes", "later"])
+def test_cancel_stops_a_duplicate(browser, user, response):
     user.visit(part="details")
     user.hold("BatchWriteItem")
     browser.click("Duplicate table")
     browser.click("Create table")
     user.wait_until_held()
-    browser.click("Cancel")
-    user.release()
+    if response == "later":
+        browser.click("Cancel")
+        browser.wait_until("return !document.querySelector('dialog')")
+        user.release()
+    else:
+        user.cancel_and_release()
     browser.wait_for(f"to the new table orders-copy in {HOME} ended early, after 25 items")
     assert len(user.stored(HOME, "orders-copy")) == 25
 

@@ -75,6 +75,24 @@ def test_a_save_that_ends_after_its_editor_says_so(browser, server, user, ending
     user.check()
 
 
+def test_a_save_that_ends_while_its_editor_closes_says_so_once(browser, user):
+    user.visit()
+    id_ = user.first_id()
+    user.click_row(id_)
+    browser.write("Item", f'{{"id": "{id_}", "note": "typed"}}')
+    user.hold("GetItem")
+    browser.click("Save")
+    user.wait_until_held()
+    user.cancel_and_release()
+    browser.wait_until("return !document.querySelector('dialog')")
+    notices = browser.script(
+        "return [...document.querySelectorAll('.notice span')].map((it) => it.innerText)"
+    )
+    assert notices == ["Item in orders: Save did not finish. You stopped it."]
+    assert user.offers("Reopen")
+    user.check()
+
+
 def test_a_download_of_partial_items_says_so(browser, user):
     key = [{"AttributeName": "id", "KeyType": "HASH"}]
     indexes = [

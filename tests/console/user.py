@@ -25,6 +25,8 @@ window.fetch = async (url, request) => {
   }
 };
 """
+_RELEASE = "network.slow = null; for (const go of network.held.splice(0)) go();"
+_CANCEL = "[...document.querySelectorAll('dialog[open] button')].findLast((it) => it.textContent === 'Cancel').click();"
 _ARROWS = {ABROAD: "\ue013", HOME: "\ue015"}  # up and down, since the list is sorted
 _CELL = "[...document.querySelectorAll('.row .cell')].find((cell) => cell.innerText === arguments[0])"
 
@@ -99,7 +101,12 @@ class User:
         self.browser.wait_until("return network.held.length")
 
     def release(self):
-        self.browser.script("network.slow = null; for (const go of network.held.splice(0)) go()")
+        self.browser.script(_RELEASE)
+        self.settle()
+
+    def cancel_and_release(self):
+        """Let the held responses arrive after the dialog has closed, and before the browser sends its event `close`."""
+        self.browser.script(_CANCEL + _RELEASE)
         self.settle()
 
     def switch(self, region):

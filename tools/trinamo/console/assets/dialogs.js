@@ -38,6 +38,11 @@ export function open(title, build, { side = false, target = {}, onclose } = {}) 
   show();
 }
 
+// The browser hides a dialog at once, but sends its event `close` later. Text that is put into it meanwhile is never seen.
+async function finishClosing(dialog) {
+  if (dialog.isConnected && !dialog.open) await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
+}
+
 // Asks before a write to `target`, as gate.js describes it. If the user agrees, `work(writer)` is called.
 export function confirm(title, text, verb, target, work) {
   const build = (close) => {
@@ -87,6 +92,7 @@ export function openForm(title, { target, fields, verb, save, extra = () => [], 
         await save(submit);
         finish();
       } catch (error) {
+        await finishClosing(problem.closest("dialog"));
         problem.textContent = error.message;
         problem.hidden = false;
         if (!problem.isConnected) notice(`${title}: ${verb} did not finish. ${error.message}`, "error", hasEdits() ? reopen : undefined);
