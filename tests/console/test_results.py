@@ -93,6 +93,29 @@ def test_a_save_that_ends_while_its_editor_closes_says_so_once(browser, user):
     user.check()
 
 
+@pytest.mark.parametrize(
+    ("page", "buttons"), [("requests", ["Permissions", "Clear"]), ("advice", ["Start watching"])]
+)
+def test_a_change_that_fails_after_the_user_has_left_says_so(browser, server, page, buttons):
+    server.change("reset")
+    browser.open(f"{server.url}/#/{page}")
+    browser.script("""
+        const real = fetch;
+        window.fetch = (url, request) =>
+          /^(POST|DELETE) .*(policy|advice)/.test(`${request.method} ${url}`)
+            ? new Promise((_, reject) => (window.disconnect = () => reject(new TypeError())))
+            : real(url, request);""")
+    for name in buttons:
+        browser.click(name)
+    browser.wait_until("return Boolean(window.disconnect)")
+    browser.escape()
+    browser.wait_until("return !document.querySelector('dialog')")
+    browser.click("Backups")
+    browser.wait_until("return !document.querySelector('.advice')")
+    browser.script("disconnect()")
+    browser.wait_for("The server is not responding")
+
+
 def test_a_download_of_partial_items_says_so(browser, user):
     key = [{"AttributeName": "id", "KeyType": "HASH"}]
     indexes = [

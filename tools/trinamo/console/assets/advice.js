@@ -4,6 +4,7 @@ import { count, h, poll, render } from "./dom.js";
 import { view } from "./api.js";
 import { bugsOfRun } from "./bugs.js";
 import { write } from "./gate.js";
+import { attempt } from "./notices.js";
 import { raceTimelines } from "./race.js";
 import { linkToRequests } from "./requests.js";
 import { presentPlace, session } from "./session.js";
@@ -19,7 +20,7 @@ export function advicePage() {
   const place = presentPlace();
   const button = (name, title, method) => {
     const route = `${method} advice`;
-    const onclick = (event) => write(event, { place, requests: [route] }, (writer) => writer.control(route, {})).then(refresh, failed);
+    const onclick = (event) => attempt(() => write(event, { place, requests: [route] }, (writer) => writer.control(route, {})).then(refresh));
     return h(name, { onclick }, title);
   };
   const draw = ({ watching, requests, findings, dropped, large }) => {

@@ -5,6 +5,7 @@ import { view } from "./api.js";
 import { trinamoCommand } from "./code.js";
 import { open } from "./dialogs.js";
 import { write } from "./gate.js";
+import { attempt } from "./notices.js";
 import { presentPlace } from "./session.js";
 
 const REFRESH = 1000;
@@ -14,7 +15,7 @@ export function showPermissions() {
   const element = h("div.request");
   const failed = (error) => render(element, h("p.problem", error.message));
   const target = { place: presentPlace(), requests: ["DELETE policy"] };
-  const clear = (event) => write(event, target, (writer) => writer.control("DELETE policy", {})).then(refresh, failed);
+  const clear = (event) => attempt(() => write(event, target, (writer) => writer.control("DELETE policy", {})).then(refresh));
   const read = async () => {
     const [shown, policy] = await Promise.all([view("permissions"), view("policy")]);
     render(element, refusals(shown), keys(shown), leastPolicy(policy), h("footer", h("button", { onclick: clear }, "Clear")));
