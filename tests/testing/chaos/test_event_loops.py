@@ -207,6 +207,60 @@ def test_a_repeat_that_cannot_start_a_task_leaves_no_coroutine_behind(tmp_path):
     assert "reran whole tests for 1 request site: the call shares a nursery" in result.output, result.output
 
 
+JOBS = """
+async def audit():
+    pass
+
+async def run_job(job):
+    await job
+
+async def start(seats, nursery):
+    await seats.put({"id": "start"})
+    nursery.start_soon(run_job, audit())
+
+async def queue(seats, send, job=None):
+    await seats.put({"id": "queue"})
+    await send.send(job or audit())
+"""
+JOBS_TEST = """
+import anyio, pytest, trio
+import app, tables
+
+pytestmark = [pytest.mark.dynamodb(tables=[tables.table("seats")]), pytest.mark.trio]
+
+async def test_nursery(dynamodb):
+    async with trio.open_nursery() as nursery:
+        await app.start(dynamodb.table("seats"), nursery)
+
+async def test_channel(dynamodb):
+    send, receive = trio.open_memory_channel(1)
+    await app.queue(dynamodb.table("seats"), send)
+    await (await receive.receive())
+
+async def test_own_job(dynamodb):
+    send, receive = anyio.create_memory_object_stream(1)
+    with send, receive:
+        await app.queue(dynamodb.table("seats"), send, app.audit())
+        await (await receive.receive())
+    await app.reserve(dynamodb.table("seats"), "4c")
+"""
+
+
+@pytest.mark.parametrize("test", ["test_nursery", "test_channel"])
+def test_a_repeat_closes_a_coroutine_that_it_cannot_pass_on(tmp_path, test):
+    write(tmp_path, {"app.py": JOBS, "test_seats.py": JOBS_TEST})
+    result = run(tmp_path, RACES, "-k", test)
+    assert "never awaited" not in result.output
+    assert "the call shares a nursery" in result.output, result.output
+
+
+def test_a_repeat_leaves_a_coroutine_of_its_test_open(tmp_path):
+    write(tmp_path, {"app.py": APP + JOBS, "test_seats.py": JOBS_TEST})
+    result = run(tmp_path, RACES, "-k", "test_own_job")
+    assert confirmed(result) == ["reserve"], result.output
+    assert "failed in the run for chaos" not in result.output
+
+
 def test_a_test_with_its_own_cluster_is_told_of_the_fixture(on_trio):
     assert "skipped 1 test: the test's client uses another cluster" in on_trio.output, on_trio.output
 

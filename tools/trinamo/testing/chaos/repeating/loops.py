@@ -118,6 +118,17 @@ class RepeatLoop:
         # A plain function cannot wait, and loses no task if none is waiting.
         return has_waiters or (self._invocation.needs_trio and type(used) not in _LOCKS)
 
+    def close_own_coroutines(self, values: Iterable[Any]) -> None:
+        """Close those that will never start, since their warning could fail any later test. The test still awaits its own."""
+        unstarted = {
+            id(each): each
+            for each in values
+            if inspect.iscoroutine(each) and inspect.getcoroutinestate(each) == inspect.CORO_CREATED
+        }
+        of_test = set(map(id, _reachable(self._invocation.objects.reached))) if unstarted else set()
+        for key in unstarted.keys() - of_test:
+            unstarted[key].close()
+
     def note_wait(self, primitive: object) -> None:
         self._awaited[id(primitive)] = primitive
         if not (is_bound(primitive) or isinstance(primitive, asyncio.Event)):
@@ -153,18 +164,16 @@ def _use(original: Function, used: Any, /, *arguments: Any, **named: Any) -> Any
     if (loop := _loop_here()) is not None and loop.would_harm_test(used):
         caller = current_caller.get()
         caller.abandoned = caller.abandoned or Reason.TEST_LOOP
-        _close_unstarted_task()
+        loop.close_own_coroutines([*arguments, *named.values(), *_locals_of_anyio()])
         caller.stop_if_abandoned()
     return original(used, *arguments, **named)
 
 
-def _close_unstarted_task() -> None:
-    """anyio creates a task's coroutine before it asks the nursery. The warning that nobody awaited it could fail any later test."""
+def _locals_of_anyio() -> Iterator[object]:
+    """anyio creates a task's coroutine before it asks the nursery."""
     for frame, _ in walk_stack(sys._getframe()):
         if str(frame.f_globals.get("__name__")).startswith("anyio."):
-            for value in frame.f_locals.values():
-                if inspect.iscoroutine(value) and inspect.getcoroutinestate(value) == inspect.CORO_CREATED:
-                    value.close()
+            yield from frame.f_locals.values()
 
 
 def _bind(original: Function, primitive: object) -> Any:
