@@ -199,6 +199,27 @@ def quick_read_after_a_limit(sim):
     sim.together(partial(work, 0), partial(work, 5))
 
 
+def quick_in_total_and_in_each_read(sim):
+    """A late start breaks the first limit, and so hides whether it would break the second one."""
+    began = time.time()
+    seconds = []
+    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+
+    def work(start_s):
+        time.sleep(start_s)
+        with suppress(BotoCoreError, ClientError):
+            table.put_item(Item={"id": "rate"}, ConditionExpression=Attr("full").not_exists())
+        sent = time.time()
+        with suppress(BotoCoreError, ClientError):
+            table.get_item(Key={"id": "flag"}, ConsistentRead=True)
+        seconds.append(time.time() - sent)
+
+    sim.together(partial(work, 0), partial(work, 5))
+    assert time.time() - began < 60
+    assert max(seconds, default=0) < 2
+
+
 def quick_duplicates(sim):
     """Only a later caller reads, so that request is missing if the others start late."""
     table = table_without_retries()
@@ -218,7 +239,10 @@ def quick_duplicates(sim):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("test", "runs"), [(quick_read_after_a_limit, 80), (quick_duplicates, None)])
+@pytest.mark.parametrize(
+    ("test", "runs"),
+    [(quick_read_after_a_limit, 80), (quick_duplicates, None), (quick_in_total_and_in_each_read, 80)],
+)
 def test_a_takeover_that_the_failure_does_not_need_is_advice(test, runs):
     assert "advice: the test would fail with A" in passes(test, runs=runs)
 

@@ -2,8 +2,8 @@
 
 No program can keep a limit on time while it stands still, so such a failure shows no bug. The bug that a pause is for needs
 a *takeover*: the paused caller has written an item, such as a lease, and another caller's conditional write then changes it.
-A failure without a takeover becomes advice. So does one that also occurs in a control run, in which the other callers start
-too late to take over. A line that such a wait has broken once is not judged again.
+A failure without a takeover becomes advice. So does one whose control run fails too, in which the other callers start too late
+to take over. That may be at any line, because the first failure hides the later ones. An excused line is not judged again.
 """
 
 from collections.abc import Callable, Iterable
@@ -39,7 +39,7 @@ class PauseJudge:
             return False
         if record.has_takeover and record.failure not in self._excused:
             control = self._follow(_with_others_late(record, paused, self._hold_s))
-            if control.failure != record.failure:
+            if control.error is None:
                 return False
         self._excused.add(record.failure)
         return True
