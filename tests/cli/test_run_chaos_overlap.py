@@ -140,6 +140,21 @@ def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict
     assert REMEDY in result.stderr
 
 
+PARALLEL_BELOW = {
+    "go.mod": "module x.test/shop",
+    "a_test.go": "dynamodb",
+    "e2e/b_test.go": "dynamodb t.Parallel()",
+}
+
+
+def parallel_if(constraint):
+    return PARALLEL_BELOW | {"e2e/b_test.go": f"//go:build {constraint}\n\ndynamodb t.Parallel()"}
+
+
+def forks_in_profile(head):
+    return {"pom.xml": f"<profile><id>ci</id></profile><profile>{head}<forkCount>4</forkCount></profile>"}
+
+
 @pytest.mark.parametrize(
     ("command", "files", "is_serial"),
     [
@@ -191,6 +206,29 @@ def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict
         ),
         ("./gradlew test", {"build.gradle": "maxParallelForks = 2"}, False),
         ("make test", {}, True),
+        ("go test", PARALLEL_BELOW, True),
+        ("go test -run TestOrder", PARALLEL_BELOW, True),
+        ("go test x.test/shop", PARALLEL_BELOW, True),
+        ("go test x.test/shop/e2e", PARALLEL_BELOW, False),
+        ("go test x.test/shop/...", PARALLEL_BELOW, False),
+        ("go test -C e2e", PARALLEL_BELOW, False),
+        ("go test all", PARALLEL_BELOW, False),
+        ("go test ./...", parallel_if("e2e"), True),
+        ("go test -tags e2e ./...", parallel_if("e2e"), False),
+        ("go test -tags=db,e2e ./...", parallel_if("e2e && db"), False),
+        ("go test -tags=db ./...", parallel_if("e2e && db"), True),
+        ("go test -tags=db ./...", parallel_if("e2e || db"), False),
+        ("go test -tags=short ./...", parallel_if("!short"), True),
+        ("go test ./...", parallel_if("!short && !race && go1.22 && (linux || darwin)"), False),
+        ("mvn test", forks_in_profile("<id>fast</id>"), True),
+        ("mvn test -Pci,fast", forks_in_profile("<id>fast</id>"), False),
+        ("mvn test -P fast", forks_in_profile("<id>fast</id>"), False),
+        ("mvn test -P !fast", forks_in_profile("<id>fast</id>"), True),
+        ("mvn test", forks_in_profile("<id>fast</id><activation><jdk>17</jdk></activation>"), False),
+        ("mvn test", {"pom.xml": "<execution><id>parallel-tests</id></execution>"}, True),
+        ("./gradlew test --parallel --max-workers=1", {"build.gradle": "maxParallelForks = 4"}, True),
+        ("./gradlew test --max-workers 12", {"build.gradle": "maxParallelForks = 4"}, False),
+        ("./gradlew test --max-workers=1", {"junit-platform.properties": "a.parallel.enabled=true"}, False),
     ],
 )
 def test_the_settings_of_a_runner_show_whether_it_is_serial(tmp_path, command, files, is_serial):
