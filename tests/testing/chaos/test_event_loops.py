@@ -221,6 +221,10 @@ async def start(seats, nursery):
 async def queue(seats, send, job=None):
     await seats.put({"id": "queue"})
     await send.send(job or audit())
+
+async def queue_named(seats, send):
+    await seats.put({"id": "named"})
+    await send.send(("audit", {"job": audit()}))
 """
 JOBS_TEST = """
 import anyio, pytest, trio
@@ -237,6 +241,11 @@ async def test_channel(dynamodb):
     await app.queue(dynamodb.table("seats"), send)
     await (await receive.receive())
 
+async def test_message(dynamodb):
+    send, receive = trio.open_memory_channel(1)
+    await app.queue_named(dynamodb.table("seats"), send)
+    await (await receive.receive())[1]["job"]
+
 async def test_own_job(dynamodb):
     send, receive = anyio.create_memory_object_stream(1)
     with send, receive:
@@ -246,7 +255,7 @@ async def test_own_job(dynamodb):
 """
 
 
-@pytest.mark.parametrize("test", ["test_nursery", "test_channel"])
+@pytest.mark.parametrize("test", ["test_nursery", "test_channel", "test_message"])
 def test_a_repeat_closes_a_coroutine_that_it_cannot_pass_on(tmp_path, test):
     write(tmp_path, {"app.py": JOBS, "test_seats.py": JOBS_TEST})
     result = run(tmp_path, RACES, "-k", test)

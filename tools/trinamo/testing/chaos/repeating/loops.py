@@ -19,7 +19,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from traceback import walk_stack
-from types import FrameType, FunctionType, ModuleType
+from types import CoroutineType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
 
 import trio
@@ -123,7 +123,7 @@ class RepeatLoop:
         unstarted = {
             id(each): each
             for each in values
-            if inspect.iscoroutine(each) and inspect.getcoroutinestate(each) == inspect.CORO_CREATED
+            if type(each) is CoroutineType and inspect.getcoroutinestate(each) == inspect.CORO_CREATED
         }
         of_test = set(map(id, _reachable(self._invocation.objects.reached))) if unstarted else set()
         for key in unstarted.keys() - of_test:
@@ -164,9 +164,19 @@ def _use(original: Function, used: Any, /, *arguments: Any, **named: Any) -> Any
     if (loop := _loop_here()) is not None and loop.would_harm_test(used):
         caller = current_caller.get()
         caller.abandoned = caller.abandoned or Reason.TEST_LOOP
-        loop.close_own_coroutines([*arguments, *named.values(), *_locals_of_anyio()])
+        loop.close_own_coroutines([*_with_members([*arguments, *named.values()]), *_locals_of_anyio()])
         caller.stop_if_abandoned()
     return original(used, *arguments, **named)
+
+
+def _with_members(values: list[object]) -> list[object]:
+    """Add the values' members and their members, as of a message. Deeper objects may belong to the test's tasks."""
+    for _ in range(2):
+        values = [
+            *values,
+            *gc.get_referents(*(each for each in values if not issubclass(type(each), _OPAQUE))),
+        ]
+    return values
 
 
 def _locals_of_anyio() -> Iterator[object]:
