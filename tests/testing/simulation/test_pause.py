@@ -316,3 +316,27 @@ def test_a_caller_that_only_waits_costs_no_pause():
 def test_pauses_must_be_a_boolean():
     with pytest.raises(ValueError, match="pauses of simulate must be True or False"):
         simulate(pauses="no")
+
+
+def in_order_and_in_time(sim):
+    """The control run passes the first assertion, and fails only the second one."""
+    hasty = Config(read_timeout=1, retries={"total_max_attempts": 1})
+    table = boto3.Session().resource("dynamodb", config=hasty, **NOWHERE).Table("items")
+    began, acts = time.time(), []
+
+    def work(name, start_s):
+        time.sleep(start_s)
+        now = int(time.time())
+        is_free = Attr("id").not_exists() | Attr("until").lt(now)
+        with suppress(BotoCoreError, ClientError):
+            table.put_item(Item={"id": "lease", "until": now + 20}, ConditionExpression=is_free)
+            acts.append(name)
+
+    sim.together(partial(work, "first", 0), partial(work, "second", 30))
+    assert acts != ["second", "first"]
+    assert time.time() - began < 60
+
+
+@pytest.mark.slow
+def test_a_limit_on_time_hides_no_earlier_assertion_that_needs_a_takeover():
+    assert "A1:pause_after" in fails(in_order_and_in_time)

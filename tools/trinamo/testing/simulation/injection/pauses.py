@@ -2,10 +2,12 @@
 
 No program can keep a limit on time while it stands still, so such a failure shows no bug. The bug that a pause is for needs
 a *takeover*: the paused caller has written an item, such as a lease, and another caller's conditional write then changes it.
-A failure without a takeover becomes advice. So does one whose control run fails too, in which the other callers start too late
-to take over. That may be at any line, because the first failure hides the later ones. An excused line is not judged again.
+A failure without a takeover becomes advice. So does one that may also occur in a control run, in which the other callers start
+too late to take over: that run must pass, or at least get past the failed assertion. An excused line is not judged again.
 """
 
+import ast
+import linecache
 from collections.abc import Callable, Iterable
 
 from trinamo.testing.simulation.injection.conflicts import used_items
@@ -39,10 +41,32 @@ class PauseJudge:
             return False
         if record.has_takeover and record.failure not in self._excused:
             control = self._follow(_with_others_late(record, paused, self._hold_s))
-            if control.error is None:
+            if control.error is None or _has_passed_assertion(control, record):
                 return False
         self._excused.add(record.failure)
         return True
+
+
+def _has_passed_assertion(control: RunRecord, failed: RunRecord) -> bool:
+    """Whether `failed` ended at an `assert` outside any branch or loop, and `control` later in the same function."""
+    place, later = (each.error_place or each.find_error_place() for each in (failed, control))
+    if place is None or later is None or place[0] != later[0]:
+        return False
+    try:
+        tree = ast.parse("".join(linecache.getlines(place[0])))
+    except SyntaxError:  # the file has changed since its import
+        return False
+    functions = (each for each in ast.walk(tree) if isinstance(each, ast.FunctionDef | ast.AsyncFunctionDef))
+    return any(
+        isinstance(statement, ast.Assert)
+        and statement.lineno
+        <= place[1]
+        <= (statement.end_lineno or 0)
+        < later[1]
+        <= (function.end_lineno or 0)
+        for function in functions
+        for statement in function.body
+    )
 
 
 def _with_others_late(record: RunRecord, paused: set[str], hold_s: float) -> RunPlan:
