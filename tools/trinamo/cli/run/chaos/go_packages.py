@@ -11,6 +11,7 @@ _IMPORTED_NAME: Final = re.compile(r'/([\w.-]+)"')
 _MODULE: Final = re.compile(r"^module\s+(\S+)", re.MULTILINE)
 _CONSTRAINT: Final = re.compile(r"^//go:build\s+(.*)", re.MULTILINE)
 _TAGS_FLAG: Final = re.compile(r"-tags[ =]([\w.,]+(?: \w[\w.]*(?!\S))*)")
+_OTHER_PACKAGES: Final = re.compile(r"all|-C(=.*)?|.*(\.\.\.|\.go)")
 _GO_TAG: Final = re.compile(r"linux|darwin|windows|unix|\w+bsd|amd64|arm64|cgo|gc|race|go1\.\d+")
 """Tags that Go may set by itself."""
 
@@ -19,7 +20,13 @@ def sources_under_test(arguments: Sequence[str], project: Path, *, or_any: bool 
     """Return the code of each such package. With `or_any`, all tested packages count if none of them seems to send requests."""
     folders = {file.parent for file in project.rglob("*.go") if _is_own(file.parent.relative_to(project))}
     tags = set(re.split(r"[, ]", ["", *_TAGS_FLAG.findall(" ".join(arguments))][-1]))
-    files = {folder: [each for each in folder.glob("*.go") if _is_built(each, tags)] for folder in folders}
+    named_files = {
+        project / each for each in arguments if each.endswith(".go")
+    }  # Go ignores their constraints
+    files = {
+        folder: [each for each in folder.glob("*.go") if each in named_files or _is_built(each, tags)]
+        for folder in folders
+    }
     sources = {folder: "\n".join(map(_text_of, files[folder])) for folder in folders}
     patterns = _patterns_of(arguments, project)
     named = {folder for folder in folders if any(_matches(each, project, folder) for each in patterns)}
@@ -37,7 +44,7 @@ def _patterns_of(arguments: Sequence[str], project: Path) -> list[str]:
     )
     relative = (each for each in paths if each == "." or each.startswith("./"))
     patterns = [each for each in relative if (project / each.removesuffix("/...")).is_dir()]
-    may_name_others = any(each in ("all", "-C") or each.endswith(("...", ".go")) for each in arguments)
+    may_name_others = any(map(_OTHER_PACKAGES.fullmatch, arguments[1:]))
     return patterns or ["." if any(project.glob("*_test.go")) and not may_name_others else "./..."]
 
 
