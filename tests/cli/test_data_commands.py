@@ -538,7 +538,7 @@ def serving_text(text: bytes) -> Iterator[str]:
         (("item", "put", "orders", '{"id": 1}'), 1, "ValidationException"),
         (("item", "put", "orders", '{"id": "a"}', "--if", "id = 'a"), 2, "invalid syntax, at \"'a\""),
         (("query", "orders", "id = "), 1, "Invalid KeyConditionExpression: Syntax error"),
-        (("query", "orders", "--descending"), 2, "--descending needs a condition"),
+        (("query", "orders"), 2, "CONDITION"),
         (("scan", "orders", "--limit", "0"), 2, "0 is not in the range x>=1"),
         (("export", "none", "x.csv"), 1, "Requested resource not found"),
         (("export", "orders", "x.bin"), 2, "the name of x.bin does not end with .csv"),

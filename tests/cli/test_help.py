@@ -20,9 +20,7 @@ def test_the_help_groups_all_commands_and_starts_with_dev():
     sections = sections_of()
     assert sections["Run a cluster"][:2] == ["dev", "run"]
     assert list(sections)[:2] == ["Options", "Run a cluster"]
-    assert set(trinamo.list_commands(None)) - {name for each in sections.values() for name in each} == {
-        "version"
-    }
+    assert set(trinamo.list_commands(None)) <= {name for each in sections.values() for name in each}
 
 
 @pytest.mark.parametrize(("command", "first"), [("dev", "--port"), ("run", "--init"), ("node", "--id")])

@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 from boto3.dynamodb import conditions
 
-from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Names, Path, Raw, Remove, Set
+from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Path, Raw, Remove, Set
+from trinamo.client.names import Names
 
 A, B = Attr("a"), Attr("b")
 

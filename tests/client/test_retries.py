@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from trinamo.client.environment import Rng, SystemEnvironment, rng_of
 from trinamo.client.errors import (
     ConditionalCheckFailed,
     DynamoError,
@@ -167,22 +166,3 @@ def test_an_attempt_that_is_in_progress_is_waited_for() -> None:
         attempts.failed(failure, RNG)
     with pytest.raises(TransactionInProgress):
         Policy(tries_max=1).begin("TransactWriteItems", {}).failed(failure, RNG)
-
-
-class OldEnvironment(SystemEnvironment):
-    """An environment of a user, from before `dice` was renamed to `rng`."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        del self.rng
-
-    @property
-    def dice(self) -> Rng:
-        return random.Random(1)
-
-
-def test_an_environment_may_still_call_its_rng_dice() -> None:
-    environment = SystemEnvironment()
-    assert environment.dice is environment.rng
-    assert rng_of(environment) is environment.rng
-    assert rng_of(OldEnvironment()).random() == random.Random(1).random()

@@ -65,7 +65,6 @@ async def test_failed_conditions_are_reported_with_their_actions(stage: Stage) -
     assert tea.item == {**TEA, "left": 1}
     assert isinstance(milk, ConditionalCheckFailed)
     assert milk.item == {"sku": "milk"}
-    assert (milk["Code"], milk["Item"]) == ("ConditionalCheckFailed", {"sku": {"S": "milk"}})  # as in 0.1
     assert (milk.get("Message"), milk.get("Other")) == ("The conditional request failed", None)
     assert canceled.value.__notes__ == [
         "reasons[1]: Update in stock {'sku': 'tea'}: ConditionalCheckFailed: The conditional request failed",

@@ -1,9 +1,9 @@
 """The public surface: everything that a user's program may name, one line for each.
 
-    PYTHONPATH=tests python -m project.public_surface    adds the new lines to public_surface.txt, and never removes one
+    PYTHONPATH=tests python -m project.public_surface    writes public_surface.txt
 
 A line is a name, for a function with its parameters: `Table.get(key, *, consistent=)`, where `=` marks a default. Commands have
-their arguments in the same form. A name has a line for each signature that it ever had, and must still accept the calls of all.
+their arguments in the same form.
 """
 
 import ast
@@ -56,7 +56,7 @@ def _python() -> Iterator[str]:
             elif not callable(value):
                 yield f"{package}.{name}"
             else:
-                yield from _function(f"{package}.{name}", value)
+                yield _function(f"{package}.{name}", value)
                 pending += [(each, False) for each in _results(value)]
     pending.append((importlib.import_module("trinamo.model.requests.errors").ApiError, False))
     seen: set[tuple[type, bool]] = set()
@@ -72,7 +72,7 @@ def _python() -> Iterator[str]:
             if name == "__init__" and not exported:
                 continue  # programs only receive these
             if inspect.isfunction(value):
-                yield from _function(f"{kind.__name__}.{name}", value, skip=1)
+                yield _function(f"{kind.__name__}.{name}", value, skip=1)
             else:
                 yield f"{kind.__name__}.{name}"
             pending += [(each, False) for each in _results(value)]
@@ -125,8 +125,7 @@ def _results(value: Any, owner: Any = None) -> Iterator[type]:
         yield from _results(each, owner)
 
 
-def _function(name: str, function: Any, skip: int = 0) -> Iterator[str]:
-    """Yield the line of a function, and another with the deprecated names of its parameters, if it has any."""
+def _function(name: str, function: Any, skip: int = 0) -> str:
     parameters: list[Parameter] = []
     for each in list(inspect.signature(function).parameters.values())[skip:]:
         if typing.get_origin(each.annotation) is typing.Unpack:
@@ -135,11 +134,7 @@ def _function(name: str, function: Any, skip: int = 0) -> Iterator[str]:
         elif not each.name.startswith("_") or each.kind is not Parameter.KEYWORD_ONLY:
             parameters.append(each)
     prefix = "async " if inspect.iscoroutinefunction(function) else ""
-    yield prefix + name + _written(parameters)
-    if old := {new: old for old, new in getattr(function, "renamed_parameters", {}).items()}:
-        yield (
-            prefix + name + _written(each.replace(name=old.get(each.name, each.name)) for each in parameters)
-        )
+    return prefix + name + _written(parameters)
 
 
 def _written(parameters: Iterable[Parameter]) -> str:
@@ -210,15 +205,6 @@ def _command(path: str, command: click.Command) -> Iterator[str]:
             yield from _command(f"{path} {name}", subcommand)
 
 
-_EXAMPLES = {
-    "faults/{id}": "faults/f1",
-    "nodes/{id}": "nodes/n4",
-    "requests/{id}": "requests/7",
-    "snapshot/{id}": "snapshot/s1",
-}
-"""The lines of these routes were recorded with a value for their parameter."""
-
-
 def control_routes() -> list[Any]:
     """Return the table of routes that a server has."""
     from trinamo.gateway.control_router import ControlPolicy
@@ -235,7 +221,7 @@ def control_routes() -> list[Any]:
 def _routes() -> Iterator[str]:
     """Yield the control requests and the verbs of faults."""
     for route in control_routes():
-        yield f"{route.method} /_trinamo/{_EXAMPLES.get(route.path, route.path)}"
+        yield f"{route.method} /_trinamo/{route.path}"
     for name, verb in importlib.import_module("trinamo.faults.verbs").VERBS.items():
         yield f"fault {name}"
         yield from (f"fault {name} takes {field}" for field in verb.fields)
@@ -252,61 +238,8 @@ def _variables() -> Iterator[str]:
                     yield f"variable {node.value!s}"
 
 
-# -- comparing ------------------------------------------------------------------------------------------------------
-
-
-def broken(recorded: Iterable[str], present: Iterable[str]) -> list[str]:
-    """Return the recorded lines that no present line stands for."""
-    signatures: dict[str, list[str]] = {}
-    for line in present:
-        name, _, signature = line.partition("(")
-        signatures.setdefault(name, []).append(signature)
-    return sorted(
-        line
-        for line in recorded
-        for name, _, old in [line.partition("(")]
-        if not any(old == new or (old and new and _accepts(new, old)) for new in signatures.get(name, ()))
-    )
-
-
-def _accepts(new_text: str, old_text: str) -> bool:
-    """Return whether every call of the old signature means the same with the new one."""
-    new, old = _parsed(new_text), _parsed(old_text)
-    successors: set[str] = set()
-    for position, was in enumerate(old):
-        if was.kind in (was.VAR_POSITIONAL, was.VAR_KEYWORD):
-            now = next((each for each in new if each.kind is was.kind), None)
-            fits = now is not None and (was.kind is was.VAR_KEYWORD or new.index(now) == position)
-        elif was.kind is was.KEYWORD_ONLY:
-            now = next((each for each in new if each.name == was.name), None)
-            fits = now is not None and now.kind in (was.KEYWORD_ONLY, was.POSITIONAL_OR_KEYWORD)
-        else:
-            now = new[position] if position < len(new) else None
-            fits = now is not None and (
-                (now.kind, now.name) == (was.kind, was.name)
-                or (was.kind is was.POSITIONAL_ONLY and now.kind <= was.POSITIONAL_OR_KEYWORD)
-            )
-        if now is None or not fits or (_is_required(now) and not _is_required(was)):
-            return False
-        successors.add(now.name)
-    return not any(_is_required(each) for each in new if each.name not in successors)
-
-
-def _parsed(text: str) -> list[Parameter]:
-    function = eval(f"lambda {text.removesuffix(')').replace('=', '=0')}: 0")  # only names, from this project
-    return list(inspect.signature(function).parameters.values())
-
-
-def _is_required(parameter: Parameter) -> bool:
-    variadic = parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
-    return parameter.default is parameter.empty and not variadic
-
-
 def record() -> None:
-    recorded = recorded_lines()
-    added = present_lines() - recorded
-    RECORD.write_text("".join(f"{line}\n" for line in sorted(recorded | added)))
-    print("".join(f"added: {line}\n" for line in sorted(added)), end="")
+    RECORD.write_text("".join(f"{line}\n" for line in sorted(present_lines())))
 
 
 if __name__ == "__main__":

@@ -6,10 +6,8 @@ from functools import partial
 
 import pytest
 import trio
-from click.testing import CliRunner
 
 from dynamodb.support.server import Server, serving
-from trinamo.bench.commands.programs import workload
 from trinamo.sim.live import LIVE, play
 
 SECONDS = 1.5
@@ -50,13 +48,3 @@ async def test_a_real_cluster_keeps_its_promises(server: Server, name: str) -> N
 @pytest.mark.parametrize("name", LIVE)
 async def test_a_real_cluster_keeps_its_promises_for_long(server: Server, name: str) -> None:
     assert await play_under_crashes(server, name, LONG_SECONDS) > 200
-
-
-@pytest.mark.parametrize("name", ["regions", "scaling", "strong", "resets"])
-def test_the_benchmark_sends_a_workload_that_needs_the_control_api_to_the_simulator(name: str) -> None:
-    result = CliRunner().invoke(workload, [name])
-    assert result.exit_code == 1
-    assert (
-        result.output
-        == f"Error: the workload {name} needs the simulator: run trinamo sim --workload {name}\n"
-    )

@@ -43,7 +43,7 @@ async def notes(db, **options):
 @pytest.mark.parametrize(("own", "bridged"), [(TrioCluster, BridgedCluster), (Trigger, BridgedTrigger)])
 def test_both_kinds_of_cluster_have_the_same_methods(own, bridged):
     for name, method in inspect.getmembers(own, inspect.isfunction):
-        if not name.startswith("_") and name not in ("run", "wait_placed"):
+        if not name.startswith("_") and name != "run":
             other = getattr(bridged, name)
             assert inspect.iscoroutinefunction(other) == inspect.iscoroutinefunction(method), name
             assert list(inspect.signature(other).parameters) == list(inspect.signature(method).parameters)

@@ -10,11 +10,8 @@ from trinamo.faults.fields import InvalidFault
 from trinamo.faults.registry import Faults
 from trinamo.faults.verbs import VERBS, Kind, Verb
 
-BadFault = InvalidFault  # deprecated
-
 __all__ = [
     "VERBS",
-    "BadFault",
     "Fault",
     "Faults",
     "InvalidFault",

@@ -23,8 +23,6 @@ from trinamo.bench.harness.systems import PEERS, TRINAMO
 from trinamo.cli.common.examples import examples
 from trinamo.sim.live import LIVE, play
 
-_ONLY_SIMULATED = ("regions", "scaling", "strong", "resets")  # releases have listed them as choices
-
 
 @click.command(epilog=examples("trinamo bench trading --trades 5000"))
 @options.number("--trades", 1, ITEMS_MAX, 50_000, "The number of trades.")
@@ -93,9 +91,7 @@ def client_cpu(turns: int, install_peers: bool, also: tuple[Path, ...], cache: P
 @click.command(
     epilog=examples("trinamo bench workload --seconds 1", "trinamo bench workload queue --seconds 1")
 )
-@click.argument(
-    "name", type=click.Choice((*LIVE, *_ONLY_SIMULATED)), default="register", metavar=f"[{'|'.join(LIVE)}]"
-)
+@click.argument("name", type=click.Choice(tuple(LIVE)), default="register", metavar=f"[{'|'.join(LIVE)}]")
 @options.seconds(5.0)
 @options.number("--clients", 1, options.CONNECTIONS_MAX, 16, "The number of concurrent clients.")
 @options.as_json
@@ -103,10 +99,6 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
     """Run a workload of the simulator at full speed, over HTTP with trinamo.client, and check all its answers."""
     import trio
 
-    if name in _ONLY_SIMULATED:
-        raise click.ClickException(
-            f"the workload {name} needs the simulator: run trinamo sim --workload {name}"
-        )
     with measuring() as progress, systems.trinamo() as system:
         progress(f"workload {name}")
         url = f"http://{system.host}:{system.port}"

@@ -29,7 +29,7 @@ class ForwardedError(ApiError):
         super().__init__(read.code, read.message or None, status=known, members=read.members)
         self._body = body
 
-    def body(self, *, newer_wording: bool = False) -> bytes:
+    def body(self) -> bytes:
         return self._body
 
 

@@ -92,6 +92,9 @@ async def _send_for_own_client(
         return await send()
     except BaseException as error:
         # Any other exception, even a cancellation, leaves the call without a response.
-        if not isinstance(error, DynamoError) or _is_temporary({"Error": error, **error.members}):
+        response = (
+            {"Error": {"Code": error.code}, **error.members} if isinstance(error, DynamoError) else None
+        )
+        if response is None or _is_temporary(response):
             _note()
         raise
