@@ -65,7 +65,7 @@ async def test_failed_conditions_are_reported_with_their_actions(stage: Stage) -
     assert tea.item == {**TEA, "left": 1}
     assert isinstance(milk, ConditionalCheckFailed)
     assert milk.item == {"sku": "milk"}
-    assert (milk.get("Message"), milk.get("Other")) == ("The conditional request failed", None)
+    assert (milk.code, milk.message) == ("ConditionalCheckFailed", "The conditional request failed")
     assert canceled.value.__notes__ == [
         "reasons[1]: Update in stock {'sku': 'tea'}: ConditionalCheckFailed: The conditional request failed",
         "reasons[2]: ConditionCheck in stock {'sku': 'milk'}: ConditionalCheckFailed: The conditional request failed",
