@@ -1,4 +1,4 @@
-"""The client names what DynamoDB ignores, and what another server says."""
+"""The client names what another server says."""
 
 import traceback
 
@@ -6,22 +6,6 @@ import pytest
 
 from client.test_credential_outages import Cloud
 from trinamo.client import DynamoError, connect
-from trinamo.client.codec import losses
-
-
-async def test_each_ignored_keyword_is_logged_once(thread_cluster, caplog):
-    thread_cluster.reset()
-    losses.report.cache_clear()
-    async with connect(thread_cluster) as db:
-        await db.table("rooms").create({"id": "S"}, tags=[])
-        await db.table("rooms").alter(DeletionProtectionEnabled=False, stream="new")
-        for _ in range(2):
-            await db.scan(TableName="rooms", consistent=True, NewerOption=1)
-    assert [line.partition(",")[0] for line in caplog.messages] == [
-        "CreateTable has no parameter tags",
-        "UpdateTable has no parameter stream",
-        "Scan has no parameter consistent",
-    ]
 
 
 async def test_the_traceback_shows_the_address_and_text_of_another_server():

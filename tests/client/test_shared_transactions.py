@@ -7,8 +7,7 @@ import pytest
 import trio
 
 import trinamo.testing
-from trinamo.client import connect
-from trinamo.client.codec import losses
+from trinamo.client import Credentials, Policy, connect
 
 
 @dataclass
@@ -18,7 +17,6 @@ class Seat:
 
 @contextlib.asynccontextmanager
 async def seats():
-    losses.report.cache_clear()
     async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
         await db.table("seats").create({"id": "S"})
         yield cluster, db
@@ -41,8 +39,7 @@ async def test_an_inner_block_is_a_part_of_the_outer_one(autojump_clock, caplog)
             t.put("seats", {"id": "c"})
             assert await taken(db) == []
         assert await taken(db) == ["a", "b", "c"]
-    assert f"{__file__}:" in caplog.text
-    assert "open already" in caplog.text
+    assert not [each for each in caplog.records if each.name == "trinamo.client"]
 
 
 async def test_another_task_cannot_enter_an_open_transaction(autojump_clock):
@@ -93,21 +90,41 @@ async def test_another_way_into_one_cluster_leads_to_the_same_table(autojump_clo
 
 
 @pytest.mark.slow
-async def test_two_clients_of_one_database_share_their_tables(caplog):
-    losses.report.cache_clear()
+async def test_two_clients_of_one_database_share_their_tables():
     with trinamo.testing.cluster_in_thread(nodes=1) as cluster:
         async with connect(cluster) as db:
             await db.table("seats").create({"id": "S"})
             for name, target in ("direct", cluster), ("http", cluster.url):
                 async with connect(target) as other, db.transaction() as t:
                     t.put(other.table("seats"), {"id": name})
-            assert "of its own client" not in caplog.text
             async with connect(cluster.url, region="eu-west-1") as far:
                 await far.table("seats").create({"id": "S"})
                 with pytest.raises(ValueError, match="eu-west-1"):
                     async with db.transaction() as t:
                         t.put(far.table("seats"), {"id": "far"})
+            assert await taken(db) == ["direct", "http"]
+
+
+async def test_the_table_of_a_closed_client_is_accepted_only_from_the_same_address(autojump_clock):
+    async with seats() as (cluster, db):
+        async with connect(cluster) as same, connect(cluster, region="eu-west-1") as far:
+            pass
+        async with db.transaction() as t:
+            t.put(same.table("seats"), {"id": "same"})
+        with pytest.raises(ValueError, match=r"eu-west-1.*closed.*the table's name"):
             async with db.transaction() as t:
-                t.put(far.table("seats"), {"id": "closed"})
-            assert "its client is closed" in caplog.text
-            assert await taken(db) == ["closed", "direct", "http"]
+                t.delete(far.table("seats"), {"id": "same"})
+        assert await taken(db) == ["same"]
+
+
+async def test_a_table_of_other_credentials_is_rejected_if_it_cannot_be_described(autojump_clock):
+    once = Policy(tries_max=1)
+    async with (
+        seats() as (cluster, db),
+        connect(cluster, credentials=Credentials("111111111111", "x"), retries=once) as other,
+    ):
+        cluster.faults.fail_before(operation="DescribeTable")
+        with pytest.raises(ValueError, match=r"other credentials.*DescribeTable failed"):
+            async with other.transaction() as t:
+                t.put(db.table("seats"), {"id": "a"})
+        assert await taken(db) == []

@@ -32,7 +32,9 @@ class ItemReads:
         if at is not None:  # it has the names of the key attributes, so DescribeTable is not needed
             request, added = _with_attributes(self.request, at)
             portion = await self._send(request, at, segment, limit)
-            items, is_cut = portion.items[:wanted], len(portion.items) > wanted
+            items = portion.items[:wanted]
+            # The service's position may be the key of an item that the filter hides, and a token would show it.
+            is_cut = len(portion.items) > wanted or (len(items) == wanted and portion.at is not True)
             if not is_cut or at.keys() <= items[-1].keys():
                 position = {name: items[-1][name] for name in at} if is_cut else portion.at
                 if added:
