@@ -68,6 +68,7 @@ def test_what_a_test_does_is_no_mistake_of_the_code():
 """
 
 
+@pytest.mark.soak_cases("more0")
 @pytest.mark.parametrize("more", [("-n", "2"), ("--dynamodb-chaos-only", "throttle")])
 def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_path, more):
     write(tmp_path, {"shop.py": SHOP, "test_shop.py": TESTS})

@@ -35,6 +35,7 @@ def test_misleading_names_do_not_change_the_verdicts_of_a_few_functions(request,
     check(request, runner, selected(QUICK), renamed=True)
 
 
+@pytest.mark.soak_cases("vitest-original")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "renamed", [False, pytest.param(True, marks=pytest.mark.soak)], ids=["original", "renamed"]
@@ -44,6 +45,7 @@ def test_every_function_gets_its_verdict(request, runner, renamed):
     check(request, runner, CASES, renamed=renamed)
 
 
+@pytest.mark.soak_cases("vitest")
 @pytest.mark.slow
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_the_corpus_passes_without_chaos(request, runner):

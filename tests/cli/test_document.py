@@ -56,6 +56,7 @@ def test_the_commands_in_the_guide_work(tmp_path: Path) -> None:
     assert run("bugs/faults.md", tmp_path) == 2
 
 
+@pytest.mark.soak  # sim/test_command.py runs the same flags
 @pytest.mark.slow
 def test_the_commands_in_simulator_md_work(tmp_path: Path) -> None:
     assert run("design/simulation.md", tmp_path) == 3

@@ -54,7 +54,7 @@ def check(seed, directory, db):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 250), marks=pytest.mark.slow)], ids=str)
+@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 250), marks=pytest.mark.soak)], ids=str)
 def test_each_row_is_in_the_table_or_named(seeds, cluster, tmp_path):
     db, outcomes = clients.connect(cluster.url), set()
     for seed in seeds:

@@ -65,7 +65,10 @@ def _terminal(tmp_path, monkeypatch):
     monkeypatch.setenv("AWS_REGION", EU)
 
 
-@pytest.mark.parametrize("engine", [pytest.param("rocksdb", marks=pytest.mark.rocksdb), "portable"])
+@pytest.mark.parametrize(
+    "engine",
+    [pytest.param("rocksdb", marks=pytest.mark.rocksdb), pytest.param("portable", marks=pytest.mark.soak)],
+)
 def test_every_item_lives_through_the_weeks_of_a_project(browser, monkeypatch, engine):
     monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", engine)
     books = [book(number) for number in range(COUNT)]

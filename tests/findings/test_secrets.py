@@ -31,6 +31,7 @@ STARTS = {
 }
 
 
+@pytest.mark.soak_cases("pytest under run")
 @pytest.mark.slow
 @pytest.mark.parametrize("start", STARTS)
 def test_only_the_terminal_has_harmless_values(tmp_path, start):

@@ -34,6 +34,7 @@ BODIES = {
 }
 
 
+@pytest.mark.soak_cases("vitest")
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_each_file_with_an_unguarded_child_gets_one_line(project, recorder, runner):
     for name, body in BODIES.items():

@@ -33,6 +33,7 @@ def configure(project, runner, old, new):
     path.write_text(path.read_text().replace(old, new))
 
 
+@pytest.mark.soak_cases("vitest")
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_global_setup_gets_a_warning_until_it_imports_the_guard(project, recorder, runner):
     configure(project, runner, "setupFiles:", 'globalSetup: "./setup.cjs", setupFiles:')

@@ -50,7 +50,10 @@ def test_tests_are_isolated_and_one_that_misses_earlier_data_gets_a_hint(project
     assert body["at"][0] == "src/notes.js:7:add"
 
 
-@pytest.mark.parametrize("runner", [pytest.param("mocha", marks=pytest.mark.soak), "ava", "node:test"])
+@pytest.mark.parametrize(
+    "runner",
+    [pytest.param("mocha", marks=pytest.mark.soak), pytest.param("ava", marks=pytest.mark.soak), "node:test"],
+)
 def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     share_data(project)
     command = (*RUNNERS[runner], "test/steps.js")

@@ -39,6 +39,7 @@ def check_entries_and_surroundings(project, runner):
     assert (project.folder / "received").read_text().split() == ["POST"]
 
 
+@pytest.mark.soak_cases("vitest")
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_every_kind_of_call_is_repeated_and_nothing_leaves_the_repeat(project, runner):
     check_entries_and_surroundings(project, runner)

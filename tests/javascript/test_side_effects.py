@@ -95,7 +95,7 @@ def ordinary_marks(workspace):
 @pytest.mark.parametrize(
     "runner",
     [
-        "jest",
+        pytest.param("jest", marks=pytest.mark.soak),
         "mocha",
         *(pytest.param(each, marks=pytest.mark.soak) for each in ("vitest", "ava", "node:test")),
     ],

@@ -99,6 +99,9 @@ def keys_of(entries: Entries, function: str, sought: Vector, keys: list[bytes]) 
     return [round(score(function, sought, entries.vectors[key]), 5) for key in keys]
 
 
+@pytest.mark.soak_cases(
+    "numpy-6-9000-COSINE", "numpy-6-9000-DOT_PRODUCT", "python-6-9000-COSINE", "python-6-9000-DOT_PRODUCT"
+)
 @pytest.mark.slow
 @pytest.mark.parametrize("function", FUNCTIONS)
 @pytest.mark.parametrize(("entries_max", "size_max"), [(ENTRIES_MAX, SIZE_MAX), (6, SIZE_MAX), (6, 9_000)])

@@ -98,6 +98,7 @@ def test_the_installation_page_names_each_package_that_lacks_a_wheel() -> None:
     assert [name for name in gaps if name not in page] == []
 
 
+@pytest.mark.soak  # it takes over a minute, and each release runs the script itself
 @pytest.mark.slow
 @needs("node")
 def test_the_script_builds_the_packages_and_the_website(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 
 
+@pytest.mark.soak  # pytest-xdist compares the IDs of its workers in each run
 @pytest.mark.slow
 def test_another_process_finds_the_same_test_ids(request: pytest.FixtureRequest) -> None:
     """The other process collects the tests later and with another hash seed."""

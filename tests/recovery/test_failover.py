@@ -81,6 +81,7 @@ def _crash_and_return(server: Server, node: str, table: str) -> None:
     client.delete_table(TableName=table)
 
 
+@pytest.mark.soak_cases("n2", "n3")
 @pytest.mark.parametrize("node", NODES)
 def test_any_node_of_a_spread_cluster_may_crash_under_load(spread: Server, node: str) -> None:
     _crash_and_return(spread, node, f"spread.{node}")

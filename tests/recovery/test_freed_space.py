@@ -13,6 +13,7 @@ from dynamodb.support.server import serving, wait_until
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
 
+@pytest.mark.soak_cases("portable-disk", "portable-memory", "rocksdb-memory")
 @pytest.mark.parametrize("place", ["disk", "memory"])
 def test_a_deleted_table_frees_most_of_its_space(storage_engine, place, tmp_path):
     def used():

@@ -71,6 +71,7 @@ def wait_for_writes(server, disk, free):
     wait_until(lambda: server.try_change("health", method="GET")[0] == 200, "health is ok", SECONDS_MAX)
 
 
+@pytest.mark.soak_cases("rocksdb")
 def test_a_deleted_table_ends_a_full_disk(disk):
     with serving("--data", disk.path, prefix=disk.enter) as server:
         client = connect(server.url)
@@ -80,6 +81,7 @@ def test_a_deleted_table_ends_a_full_disk(disk):
         assert server.stop() == 0
 
 
+@pytest.mark.soak_cases("portable")
 def test_deleted_items_end_a_full_disk_and_the_others_stay(disk):
     with serving("--data", disk.path, prefix=disk.enter) as server:
         client = connect(server.url)

@@ -67,6 +67,7 @@ async def split_under_writes(server, db, number):
     assert await keys(orders.scan(index="by-owner")) == writes.acknowledged[orders.name]
 
 
+@pytest.mark.soak_cases("1-24")
 @pytest.mark.parametrize(("nodes", "tables"), [(1, 24), (3, 8)])
 async def test_splits_on_disk_keep_every_acknowledged_write(tmp_path, nodes, tables):
     with serving("--data", str(tmp_path / "data"), "--nodes", str(nodes)) as server:

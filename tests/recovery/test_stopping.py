@@ -26,6 +26,7 @@ def _not_under_nohup():
     signal.signal(signal.SIGHUP, before)
 
 
+@pytest.mark.soak_cases("portable-node", "portable-processes")
 @SERVERS
 async def test_a_closed_terminal_leaves_stores_that_need_no_write_ahead_log(storage_engine, kind, tmp_path):
     item = {"pk": {"S": "last"}}
@@ -51,6 +52,7 @@ def test_a_server_under_nohup_keeps_running():
         assert connect(server.url).list_tables()["TableNames"] == ["tab"]
 
 
+@pytest.mark.soak_cases("portable-node", "portable-processes")
 @SERVERS
 def test_a_server_whose_directory_is_removed_ends_with_one_line(storage_engine, kind, tmp_path):
     data = tmp_path / "data"

@@ -64,6 +64,7 @@ async def check(user, expected):
         assert {pk: value for pk, value in followed.items() if value is not None} == streamed
 
 
+@pytest.mark.soak_cases("3", "4", "5", "6", "7")
 @pytest.mark.parametrize("seed", [0, *(pytest.param(each, marks=pytest.mark.slow) for each in range(1, 8))])
 async def test_changes_lead_to_the_same_tables_as_their_requests(autojump_clock, seed):
     rng = random.Random(seed)

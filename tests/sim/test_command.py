@@ -66,6 +66,7 @@ def test_many_seeds_are_summed_up() -> None:
     assert re.search(r"\d\.\d\d virtual hours in \d+ s: \d+ seeds per minute", lines[-1])
 
 
+@pytest.mark.soak  # another test of this file fails a seed
 @pytest.mark.slow
 def test_one_of_many_fails() -> None:
     with PLANTED[BUG].planted():

@@ -62,6 +62,7 @@ def test_the_cluster_keeps_its_promises(workload: str) -> None:
     check(range(first, first + SEEDS), SimulatedCluster, workload)
 
 
+@pytest.mark.soak  # a recorded seed and the planted bugs simulate one partition too
 @pytest.mark.slow
 def test_a_partition_keeps_its_promises() -> None:
     check(range(10), SimulatedGroup, "register")
@@ -123,6 +124,7 @@ def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
     assert here.digest == there.digest
 
 
+@pytest.mark.soak_cases("SimulatedCluster-settings6")
 @pytest.mark.slow
 @pytest.mark.parametrize(("build", "settings"), FOUND)
 def test_seeds_that_found_a_bug_pass(build: Build, settings: RunSettings) -> None:
@@ -140,6 +142,7 @@ def printed(seed: int, hash_seed: str) -> str:
     return done.stdout
 
 
+@pytest.mark.soak  # test_command.py changes the hash seed too
 @pytest.mark.slow
 def test_a_seed_replays_whatever_the_hash_seed() -> None:
     first = printed(3, "1")

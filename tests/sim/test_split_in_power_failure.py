@@ -117,6 +117,7 @@ def test_a_split_keeps_all_items_when_a_log_loses_its_end(which, seed):
     assert len(lost) == 0
 
 
+@pytest.mark.soak_cases("g", "h")
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", "dgh")
 def test_a_new_partition_keeps_the_settings_that_feed_its_index(seed):

@@ -212,6 +212,7 @@ async def test_without_a_majority_a_control_fails_within_30_seconds(autojump_clo
         assert "may or may not" not in str(raised.value)
 
 
+@pytest.mark.soak_cases("105", "145", "25", "65")
 @pytest.mark.parametrize("after_ms", range(5, 160, 20))
 async def test_a_repeated_restore_replaces_its_table_once(autojump_clock, after_ms):
     async with cluster(seed=1) as running, connect(running.via("n2")) as db:

@@ -174,6 +174,7 @@ def verdicts(tmp_path_factory):
     )
 
 
+@pytest.mark.soak  # chaos has test_middleware.py, and simulate has test_frameworks.py
 def test_no_verdict_depends_on_the_framework(verdicts):
     """It is one test, so that only one worker of xdist pays for the run."""
     found = {(each.path.removesuffix(".py"), each.kinds[0], each.confirmed) for each in verdicts.findings}

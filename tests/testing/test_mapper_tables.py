@@ -78,7 +78,7 @@ def test_bloop(mode):
 """
 
 
-@pytest.mark.parametrize("pynamodb", ["5.5.1", "6.1.0"])
+@pytest.mark.parametrize("pynamodb", [pytest.param("5.5.1", marks=pytest.mark.soak), "6.1.0"])
 def test_the_tables_of_mappers_are_created(tmp_path, monkeypatch, cache, pynamodb):
     pins = [f"pynamodb=={pynamodb}", "dyntastic==0.18.0", "bloop==3.1.1", "blinker==1.9.0"]
     monkeypatch.setenv("PYTHONPATH", str(installed(cache, "mappers", pins)))

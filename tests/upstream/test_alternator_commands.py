@@ -44,6 +44,7 @@ def scylla():
         yield stand_in
 
 
+@pytest.mark.soak  # test_commands.py runs the examples through an upstream too
 def test_the_examples_pass_unless_they_need_what_alternator_lacks(scylla, tmp_path):
     shutil.copytree(
         EXAMPLES, tmp_path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("test_least_policy.py")

@@ -47,7 +47,7 @@ async def check(seed, jobs):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 200), marks=pytest.mark.slow)], ids=str)
+@pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 200), marks=pytest.mark.soak)], ids=str)
 async def test_each_row_is_in_the_table_or_a_logged_error(seeds, autojump_clock):
     outcomes = set()
     async with with_bucket() as jobs:

@@ -190,7 +190,7 @@ def test_marked():
 """
 
 
-@pytest.mark.parametrize("mode", ["settled", "realistic"])
+@pytest.mark.parametrize("mode", [pytest.param("settled", marks=pytest.mark.soak), "realistic"])
 def test_trinamo_run_does_not_disturb_an_exempt_test(tmp_path, mode):
     output = trinamo_run(tmp_path, MARKED.format("exempt=True"), "--mode", mode)
     assert "a marker exempts the test" in output, output
@@ -221,6 +221,7 @@ def test_a():
 """
 
 
+@pytest.mark.soak  # other tests of this file run today's clients
 @pytest.mark.skipif(sys.version_info >= (3, 12), reason="pytest 7.0 does not support this Python")
 def test_the_oldest_clients_need_no_credentials(tmp_path, monkeypatch, cache):
     monkeypatch.setenv("PYTHONPATH", str(installed(cache, "oldest", PINS + NEEDED)))

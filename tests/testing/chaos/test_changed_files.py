@@ -91,6 +91,7 @@ def test_a_repeat_does_not_overwrite_an_older_file_that_the_test_leaves_alone(ch
     assert re.search(r"last-error at \S+ which chaos stopped", chaos.output)
 
 
+@pytest.mark.soak_cases("new processes")
 @pytest.mark.parametrize(
     "command",
     [

@@ -82,6 +82,7 @@ def test_an_examined_test_does_not_count_as_flaky(tmp_path):
     assert "exit status 0" in output, output
 
 
+@pytest.mark.soak_cases("trinamo run")
 @pytest.mark.parametrize(
     "command",
     [

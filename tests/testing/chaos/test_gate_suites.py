@@ -151,10 +151,12 @@ def suite(request, tmp_path_factory):
     return folder, output, Counter(each.removeprefix("/") for each in received), executions
 
 
+@pytest.mark.soak_cases("trinamo run")
 def test_an_exit_handler_that_closes_pools_and_clients_hides_no_race(suite):
     assert re.search(r"app\.py:\d+: confirmed:", suite[1]), suite[1]
 
 
+@pytest.mark.soak_cases("trinamo run")
 def test_a_database_that_is_prepared_again_is_emptied_again(suite):
     with closing(sqlite3.connect(suite[0] / "users.db")) as connection:
         assert connection.execute("select * from users").fetchall() == [], suite[1]

@@ -202,7 +202,15 @@ def test_book():
 """
 
 
-@pytest.mark.parametrize("middleware", ["passing", "reading", "Dispatching", "locking"])
+@pytest.mark.parametrize(
+    "middleware",
+    [
+        pytest.param("passing", marks=pytest.mark.soak),
+        pytest.param("reading", marks=pytest.mark.soak),
+        "Dispatching",
+        "locking",
+    ],
+)
 def test_a_view_behind_an_asgi_middleware_is_examined(tmp_path, middleware):
     output, races = examine(tmp_path, ASGI_APP, ASGI_TEST.format(middleware))
     assert races == (set() if middleware == "locking" else {"test_book"}), output

@@ -96,7 +96,7 @@ def test_a_worker_that_dies_loses_no_result_and_fails_the_run(bank):
     )
 
 
-@pytest.mark.parametrize("workers", ["-n0", "-n1"])
+@pytest.mark.parametrize("workers", ["-n0", pytest.param("-n1", marks=pytest.mark.soak)])
 def test_an_exit_in_the_second_pass_does_not_hide_a_failure_or_its_findings(bank, workers):
     (bank / "conftest.py").write_text(
         "def pytest_unconfigure(config): print('status', config.ended.exitstatus)\ndef pytest_sessionstart(session): session.config.ended = session"
@@ -108,7 +108,7 @@ def test_an_exit_in_the_second_pass_does_not_hide_a_failure_or_its_findings(bank
     assert [each.function for each in ended.findings] == ["deposit"]
 
 
-@pytest.mark.parametrize("workers", ["-n0", "-n1"])
+@pytest.mark.parametrize("workers", ["-n0", pytest.param("-n1", marks=pytest.mark.soak)])
 def test_coverage_warnings_and_junit_are_those_of_the_ordinary_run(bank, plugins, workers):
     # With a trigger or in realistic mode, chaos reruns the whole test, which then takes its error path.
     flags = "--cov=bank", "--cov-context=test", "--cov-report=json", "-o", "dynamodb_mode=realistic", workers

@@ -43,6 +43,7 @@ def test_only_an_invalid_request_that_the_code_hides_is_reported(whole):
     assert "reserved keyword: zone" in " ".join(found.text.split())
 
 
+@pytest.mark.soak  # test_adapter.py has an exempt test under `trinamo run` too
 def test_trinamo_run_finds_the_same_and_runs_an_exempt_test_once(tmp_path):
     copy_project(tmp_path, DEPOT)
     variables = neutral_environment()

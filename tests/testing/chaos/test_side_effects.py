@@ -154,7 +154,9 @@ def test_a_run_with_only_skipped_calls_passes_and_the_flag_allows_them(tmp_path,
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mode", ["settled", "realistic"])  # the second has only reruns
+@pytest.mark.parametrize(
+    "mode", ["settled", pytest.param("realistic", marks=pytest.mark.soak)]
+)  # the second has only reruns
 def test_trinamo_run_does_not_repeat_side_effects_either(tmp_path, mode):
     def start(folder, **variables):
         tests = (folder / "test_shop.py").read_text()

@@ -13,6 +13,7 @@ pytestmark = pytest.mark.slow
 OTHER = {**ITEMS, "TableName": "other"}
 
 
+@pytest.mark.soak_cases("trinamo")
 @pytest.mark.parametrize("options", [["-W", "error"], ["--trinamo", "-n1"]], ids=["moto", "trinamo"])
 def test_a_project_with_fixtures(tmp_path, options):
     """It has its own process, because the threads of other tests would prevent a fork."""

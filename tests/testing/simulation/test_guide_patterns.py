@@ -68,6 +68,7 @@ def with_handler(pattern, polls, monkeypatch):
     return build
 
 
+@pytest.mark.soak_cases("standard-test_a_redelivered_vote_counts_once")
 @patterns
 def test_a_correct_handler_passes_without_a_remark(with_handler):
     summary = passes(with_handler(vote_once), runs=RUNS)
@@ -75,6 +76,12 @@ def test_a_correct_handler_passes_without_a_remark(with_handler):
     assert "\n" not in summary
 
 
+@pytest.mark.soak_cases(
+    "standard-mistypes_its_logger-throttle-test_a_redelivered_vote_counts_once",
+    "standard-swallows_conflict-transaction_conflict-test_a_redelivered_vote_counts_once",
+    "standard-swallows_message-throttle-test_a_redelivered_vote_counts_once",
+    "standard-swallows_throttle-throttle-test_a_redelivered_vote_counts_once",
+)
 @patterns
 @pytest.mark.parametrize(
     ("handler", "fault"),

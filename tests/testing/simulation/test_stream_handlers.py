@@ -55,7 +55,7 @@ def test_a_batch_comes_again_after_a_kill_or_an_error(plan):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("nodes", [pytest.param(1, marks=pytest.mark.soak), 3])
 def test_the_search_tells_an_idempotent_handler_from_one_that_counts_twice(nodes):
     token = "A2:kill,lazy" if nodes == 1 else "A2:kill"
     assert plan_in(fails(election(count), faults=["kill"], nodes=nodes)) == token
