@@ -90,6 +90,7 @@ FIXTURES: Final = {
     "format8-0.15.0": Fixture(8, True, ["--partitions", "2"], commit="7d3c1a4a"),
     "format8-0.16.0": Fixture(8, True, ["--partitions", "2"], commit="b747a45b"),
     "format8-0.17.0": Fixture(8, True, ["--partitions", "2"], commit="b6307e09"),
+    "format8-0.18.0": Fixture(8, True, ["--partitions", "2"], commit="c05f3524"),
 }
 
 

@@ -18,7 +18,13 @@ import trio
 
 from trinamo import client
 
-COMMITS = {"0.5.0": "d03f2445", "0.6.0": "2c9c396a", "0.7.0": "7567f06a", "0.8.0": "01f1dc3f"}
+COMMITS = {
+    "0.5.0": "d03f2445",
+    "0.6.0": "2c9c396a",
+    "0.7.0": "7567f06a",
+    "0.8.0": "01f1dc3f",
+    "0.18.0": "c05f3524",
+}
 HERE = Path(__file__).resolve().parent
 
 
