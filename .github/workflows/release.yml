@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
-        with: {fetch-depth: 0} # the tests of the last release come from the history
+        with: {fetch-depth: 0} # the docs and the nodes of the last release come from the history
       - name: The website must not say that the packages are unpublished
         run: if git grep -nE 'not (yet )?on (PyPI|npm)' README.md docs; then exit 1; fi
       - uses: actions/setup-python@v6

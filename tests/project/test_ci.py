@@ -20,7 +20,7 @@ def run_ci(folder, set_ups, *arguments, failing=None):
     """`set_ups` has the exit status of the set-up for each installed version. `python3` is 3.12."""
     scripts = {f"bin/python{each}": PYTHON.format(version=each, status=set_ups[each]) for each in set_ups}
     scripts["bin/python3"] = PYTHON.format(version="3.12", status=0)
-    for name in "check", "test", "test-last-release":
+    for name in "check", "test", "test-last-docs":
         scripts[f"tools/{name}"] = (
             f"echo ran {name} $1 in .venv$TRINAMO_VENV_SUFFIX; exit {int(name == failing)}"
         )
@@ -56,7 +56,7 @@ def test_the_last_line_names_the_python_of_each_tier(tmp_path, set_ups, environm
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("step", ["check", "test", "test-last-release"])
+@pytest.mark.parametrize("step", ["check", "test", "test-last-docs"])
 def test_each_step_can_fail_the_run(tmp_path, step):
     status, lines = run_ci(tmp_path, {}, failing=step)
     assert status == 1

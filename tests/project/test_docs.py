@@ -137,13 +137,8 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
     assert broken == []
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "is_long", [False, pytest.param(True, marks=pytest.mark.soak)], ids=["short", "long"]
-)
-def test_the_recipes_pass(tmp_path: Path, is_long: bool) -> None:
-    """One process runs them all, because starting pytest takes longer than the tests."""
-    shutil.copytree(DOCS / "recipes", tmp_path, dirs_exist_ok=True)
+def run_recipes(folder: Path, *, is_long: bool) -> str:
+    """Return the output. One process runs them all, because starting pytest takes longer than the tests."""
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--import-mode=importlib"]
     # The lease's sweep has 300 runs. The short case has other complete sweeps, and the faulty lease.
     command += [] if is_long else ["--deselect", "test_lease.py::test_the_fix"]
@@ -151,8 +146,8 @@ def test_the_recipes_pass(tmp_path: Path, is_long: bool) -> None:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_ENDPOINT")}
     with serving() as server:
         ended = subprocess.run(
-            [*command, "--rootdir", str(tmp_path)],
-            cwd=tmp_path,
+            [*command, "--rootdir", str(folder)],
+            cwd=folder,
             env={**environment, "TRINAMO_URL": server.url},
             capture_output=True,
             text=True,
@@ -160,8 +155,17 @@ def test_the_recipes_pass(tmp_path: Path, is_long: bool) -> None:
             check=False,
         )
     assert ended.returncode == 0, ended.stdout + ended.stderr
+    return ended.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "is_long", [False, pytest.param(True, marks=pytest.mark.soak)], ids=["short", "long"]
+)
+def test_the_recipes_pass(tmp_path: Path, is_long: bool) -> None:
+    output = run_recipes(shutil.copytree(DOCS / "recipes", tmp_path, dirs_exist_ok=True), is_long=is_long)
     if is_long:
-        assert missing_lines("bugs/simulate.md", "test_the_recipes_pass", ended.stdout) == [], ended.stdout
+        assert missing_lines("bugs/simulate.md", "test_the_recipes_pass", output) == [], output
 
 
 STEP = re.compile(
@@ -224,8 +228,7 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     assert [entry.partition('"')[0] for entry in entries if "<p>" not in entry] == []
 
 
-@pytest.mark.slow
-def test_the_examples_pass() -> None:
+def run_examples(folder: Path) -> None:
     """They run as in a user's project, with the fixtures that come with the package."""
     command = [
         sys.executable,
@@ -240,9 +243,14 @@ def test_the_examples_pass() -> None:
         ".",
     ]
     ended = subprocess.run(
-        command, cwd=DOCS / "examples", capture_output=True, text=True, timeout=SECONDS_MAX, check=False
+        command, cwd=folder, capture_output=True, text=True, timeout=SECONDS_MAX, check=False
     )
     assert ended.returncode == 0, ended.stdout + ended.stderr
+
+
+@pytest.mark.slow
+def test_the_examples_pass() -> None:
+    run_examples(DOCS / "examples")
 
 
 def test_every_example_is_listed() -> None:

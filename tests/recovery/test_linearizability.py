@@ -1,19 +1,16 @@
 """Porcupine, a checker that shares no code with Trinamo, judges the responses of real node processes (`porcupine/`)."""
 
-import io
 import json
 import os
 import random
 import signal
 import subprocess
-import tarfile
-import tomllib
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
-from archives import extract_all
+import last_release
 from dynamodb.support.clients import connect, create_table
 from dynamodb.support.server import wait_until
 from recovery.cluster_view import alive, stragglers
@@ -23,7 +20,6 @@ from toolchains import FAST_BUILDS, needs
 
 pytestmark = [pytest.mark.slow, needs("go")]
 
-ROOT = Path(__file__).parents[2]
 TABLES = ("left", "right")
 # After a split, a writer at a node that is cut off soon waits for another leader. So one cut comes first.
 FAULTS = ("cut", "split", "kill", "stop", "cut")
@@ -139,11 +135,8 @@ def test_the_checker_rejects_stale_reads(program, stack, tmp_path):
 
 @pytest.mark.soak  # it needs the git history
 def test_a_rolling_upgrade_from_the_last_release_loses_nothing(program, stack, tmp_path):
-    release = tomllib.loads((ROOT / "tests/last_release/release.toml").read_text(encoding="utf-8"))
     folders = ("runtime", "actors", "client", "tools")
-    source = subprocess.check_output(["git", "archive", release["commit"], *folders], cwd=ROOT)
-    with tarfile.open(fileobj=io.BytesIO(source)) as archive:
-        extract_all(archive, tmp_path / "old")
+    last_release.extract(tmp_path / "old", *folders)
     path = os.pathsep.join(str(tmp_path / "old" / each) for each in folders)
     prefix = ["env", "-u", "PYTHONDONTWRITEBYTECODE", f"PYTHONPATH={path}"]
     run, rng = Run(stack, Machines(tmp_path, ca=None, prefix=prefix)), random.Random(0)

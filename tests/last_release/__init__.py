@@ -1,1 +1,0 @@
-"""Runs the last release's own tests against today's code. The command is `tools/test-last-release`."""
