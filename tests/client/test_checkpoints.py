@@ -14,7 +14,7 @@ import trio
 import trinamo.testing
 from client.cancellation import CANCELED, cancel_after
 from trinamo.client import CannotLoad, Stream, SystemEnvironment, connect
-from trinamo.client.errors import TrimmedData
+from trinamo.client.errors import ExpiredIterator, TrimmedData
 
 
 async def drain(stream):
@@ -104,6 +104,72 @@ async def test_the_checkpoint_moves_past_unwanted_changes(autojump_clock):
         assert await drain(table.stream(start=ones.checkpoint)) == []
 
 
+async def test_skip_drops_no_change_whose_error_was_not_raised(autojump_clock):
+    async with streamed() as (_, table):
+        for item in (Event(1, "a"), Event(2, "b"), {"n": 3}):
+            await table.put(item)
+        stream = table.stream(start="oldest", into=Event)
+        await anext(stream)
+        with pytest.raises(ValueError, match="no change to skip"):
+            stream.skip()
+        assert [change.key["n"] for change in await stream.next_changes()] == [2]
+        with pytest.raises(ValueError, match="no change to skip"):
+            stream.skip()
+        with pytest.raises(CannotLoad):
+            await stream.next_changes()
+        assert stream.skip().key == {"n": 3}
+
+
+async def test_a_checkpoint_resumes_only_in_its_own_table(autojump_clock):
+    async with streamed() as (_, table):
+        other = table.client.table("events-2")
+        await other.create({"n": "N"}, stream="keys")
+        stream = table.stream()
+        await stream.begin()
+        await table.put({"n": 1})
+        own_arn, other_arn = [(await each.describe())["TableArn"] for each in (table, other)]
+        assert await drain(table.client.table(own_arn).stream(start=stream.checkpoint)) == [1]
+        for name in "events-2", other_arn, "missing":
+            wrong = table.client.table(name).stream(start=stream.checkpoint)
+            for _ in range(2):
+                with pytest.raises(ValueError, match="of its own table"):
+                    await wrong.next_changes()
+
+
+@pytest.mark.parametrize("is_recreated", [False, True])
+async def test_the_end_of_a_replaced_stream_is_an_error(autojump_clock, is_recreated):
+    async with streamed() as (_, table):
+        stream = table.stream()
+        await stream.begin()
+        await table.put({"n": 1})
+        await (table.drop() if is_recreated else table.alter(StreamSpecification={"StreamEnabled": False}))
+        assert [change.key["n"] async for change in table.stream(start=stream.checkpoint)] == [1]
+        if is_recreated:
+            await table.create({"n": "N"}, stream="keys")
+        else:
+            await table.alter(StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        resumed = table.stream(start=stream.checkpoint)
+        assert (await anext(resumed)).key == {"n": 1}
+        with pytest.raises(TrimmedData, match="has a newer one"):
+            await anext(resumed)
+
+
+async def test_a_second_reader_is_rejected_and_takes_nothing_from_the_first(autojump_clock):
+    async def read():
+        seen.append((await anext(stream)).key["n"])
+
+    async with streamed() as (_, table), trio.open_nursery() as nursery:
+        stream, seen = table.stream(), []
+        nursery.start_soon(read)
+        await trio.sleep(2)
+        await stream.begin()
+        for second_read in stream.next_changes, stream.__anext__:
+            with pytest.raises(RuntimeError, match="another task"):
+                await second_read()
+        await table.put({"n": 1})
+    assert seen == [1]
+
+
 class Aws:
     """A stream with only AWS's API. It returns empty responses within shards, and lists one shard at a time."""
 
@@ -112,6 +178,7 @@ class Aws:
         self.hidden = set()  # not listed yet
         self.epoch = 0  # iterators of earlier epochs have expired
         self.expiry = "ExpiredIteratorException"
+        self.has_empty_pages = True
         self.numbers = itertools.count(100)
         for shard in shards:
             self.add(shard)
@@ -173,7 +240,7 @@ class Aws:
             return self.expiry
         shard = self.shards[name]
         left = [record for record in shard["records"] if record[0] >= at]
-        some = left[:Limit] if reads % 2 else []
+        some = left[:Limit] if reads % 2 or not self.has_empty_pages else []
         records = [
             {
                 "eventName": "INSERT",
@@ -238,6 +305,30 @@ async def test_latest_is_exact_while_its_iterator_lasts_and_then_repeats_rather_
         assert await drain(db.table("events").stream(start=stream.checkpoint)) == [2, 3]
         aws.epoch += 1
         assert await drain(db.table("events").stream(start=stream.checkpoint)) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("polls", [0, 2, 20])
+async def test_latest_in_a_long_shard_returns_no_older_change(autojump_clock, polls):
+    aws = Aws("a")
+    aws.has_empty_pages = False
+    aws.put("a", *range(-30, 0))
+    async with connect(aws) as db:
+        table = db.table("events")
+        stream = table.stream()
+        await stream.begin()
+        for _ in range(polls):  # a resumed stream continues the search
+            stream = table.stream(start=stream.checkpoint)
+            assert await stream.next_changes() == []
+        saved = stream.checkpoint
+        aws.put("a", 1)
+        assert await drain(stream) == [1]
+        aws.epoch += 1
+        assert await drain(table.stream(start=stream.checkpoint)) == []
+        if polls == 20:
+            assert await drain(table.stream(start=saved)) == [1]
+        else:
+            with pytest.raises(ExpiredIterator, match='start="oldest"'):
+                await drain(table.stream(start=saved))
 
 
 async def test_shards_that_are_listed_late_are_read(autojump_clock):

@@ -4,8 +4,8 @@ A shard has the changes of some keys for some time. When it ends, its children c
 if each shard is read to its end before its children. There is no order between different keys.
 
 A checkpoint is base64 of the JSON `{"stream": ARN, "at": {shard: position}, "done": [shard, ...], "complete": true,
-"iterators": {shard: iterator}, "empty_at": {shard: time}, "passed": {shard: digest}}`. The last four members may be
-missing. A position is one of:
+"iterators": {shard: iterator}, "empty_at": {shard: time}, "passed": {shard: digest}, "behind": [shard, ...]}`.
+The last five members may be missing. A position is one of:
 
     a sequence number    after this change
     "@" and a number     at this change
@@ -14,7 +14,8 @@ missing. A position is one of:
     "latest"             not yet known. Checkpoints of earlier releases contain it, and resume at the beginning.
 
 DynamoDB has no sequence number for "now". So a shard that has yielded nothing also has its iterator in the checkpoint. The
-iterator is exact for 15 minutes. After that the position is used, which is never later than the iterator.
+iterator is exact for 15 minutes. After that the position is used, which is never later than the iterator. It may be
+earlier for the shards in "behind", whose last change is not found yet.
 
 Alternator gives one sequence number to several records of a batch. Between them, the position is at that number, and
 "passed" has a digest of the records that were already read.
@@ -50,6 +51,7 @@ class Shards:
     iterators: dict[str, str] = attrs.field(factory=dict)  # of the shards that have yielded nothing
     empty_at: dict[str, float] = attrs.field(factory=dict)  # of the shards at OLDEST; seconds since 1970
     passed: dict[str, str] = attrs.field(factory=dict)  # of the shards whose position is inside a batch
+    behind: set[str] = attrs.field(factory=set)  # the shards whose position may be before their iterator
     parents: dict[str, str | None] = attrs.field(factory=dict)  # of all known shards
     listed: dict[str, dict[str, str]] = attrs.field(factory=dict)  # the SequenceNumberRange of each
 
@@ -107,6 +109,7 @@ class Shards:
     def move(self, shard: str, position: str) -> None:
         """Set a position that has a sequence number."""
         self.at[shard] = position
+        self.behind.discard(shard)
         self.iterators.pop(shard, None)
         self.empty_at.pop(shard, None)
 
@@ -116,6 +119,7 @@ class Shards:
         self.iterators.pop(shard, None)
         self.empty_at.pop(shard, None)
         self.passed.pop(shard, None)
+        self.behind.discard(shard)
         self.done.add(shard)
 
 
@@ -127,6 +131,7 @@ def encode_checkpoint(arn: str, shards: Shards) -> str:
         "iterators": shards.iterators,
         "empty_at": shards.empty_at,
         "passed": shards.passed,
+        "behind": sorted(shards.behind),
     }
     tree |= {name: value for name, value in optional.items() if value}
     return base64.urlsafe_b64encode(orjson.dumps(tree)).decode()
@@ -145,6 +150,7 @@ def decode_checkpoint(checkpoint: str) -> tuple[str, Shards]:
             _strings(tree.get("iterators", {})),
             {shard: float(time) for shard, time in dict(tree.get("empty_at", {})).items()},
             _strings(tree.get("passed", {})),
+            {str(shard) for shard in tree.get("behind", ())},
         )
     except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
         raise ValueError("that is not a stream checkpoint") from None
