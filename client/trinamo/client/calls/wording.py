@@ -1,7 +1,7 @@
 """Tells DynamoDB's messages for invalid writes from those of other engines.
 
-The client corrects two rejected writes: a NULL in an index key, and a repeated key. After an unfamiliar message, it needs
-DescribeTable to find these causes. A familiar message saves that request, which a program's policy may not allow.
+The client corrects a write that was rejected for a NULL in an index key. After an unfamiliar message, it needs
+DescribeTable to find that cause. A familiar message saves that request, which a program's policy may not allow.
 
 If DescribeTable fails or changes nothing, the client raises the write's error. Three other places read a message:
 
