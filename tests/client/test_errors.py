@@ -96,6 +96,16 @@ def test_only_server_errors_leave_the_outcome_unknown() -> None:
         ("Subscriber limit exceeded: Table tags are being updated: orders", True),
         ("Subscriber limit exceeded: There is a limit of 50 tags per resource", False),
         (
+            "The requested WriteCapacityUnits, 50000, is above the per table maximum for the account in x.",
+            False,
+        ),
+        ("The requested ReadCapacityUnits for index i, 50000, is above the per index maximum for the", False),
+        (
+            "This request would have caused the ReadCapacityUnits limit to be exceeded for the account in x.",
+            False,
+        ),
+        ("Limit exceeded for replica in x. Updates to TableClass are limited to 2 times in 30 day(s)", False),
+        (
             "Subscriber limit exceeded: Only 1 online index can be created or deleted simultaneously per table",
             False,
         ),

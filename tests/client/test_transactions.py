@@ -1,7 +1,9 @@
 """Transactions: all writes of a block together, once, or none of them."""
 
 import pytest
+import trio
 
+import trinamo.testing
 from client.stage import Place, Stage, everywhere
 from trinamo.client import (
     Add,
@@ -172,3 +174,21 @@ async def test_wrong_calls_are_errors_before_a_request_is_sent() -> None:
             await put(101)
         with pytest.raises(TypeError, match="takes pairs"):
             await db.transact_get("stock", TEA)  # type: ignore[call-overload]  # on purpose
+
+
+@pytest.mark.parametrize("busy_s", [18, 60])
+async def test_conflicts_are_retried_until_a_deadline(autojump_clock: object, busy_s: int) -> None:
+    async def write() -> None:
+        async with db.transaction() as t:
+            t.put("stock", TEA)
+
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
+        await db.table("stock").create({"sku": "S"})
+        cluster.faults.transaction_conflict(seconds=busy_s)
+        begun = trio.current_time()
+        if busy_s < 20:
+            await write()
+        else:
+            with pytest.raises(TransactionConflict):
+                await write()
+        assert 0 <= trio.current_time() - begun - min(busy_s, 20) < 1.1

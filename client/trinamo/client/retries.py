@@ -1,6 +1,6 @@
 """Retries: which operations are tried again, after which failures, and when. Pure: the client waits and passes random numbers.
 
-    begin(operation, parameters) -> Attempts;  failed(failure, rng) -> seconds to wait, or an error
+    begin(operation, parameters) -> Attempts;  failed(failure, rng, now) -> seconds to wait, or an error
 
 An attempt that failed was either certainly not performed (never received, or refused), or it may have been (the answer was
 lost, or the service failed). In the first case every operation is retried. In the second, only those that are idempotent:
@@ -17,8 +17,11 @@ values; batches; and transactions with a token. An `InvariantCondition` does not
 5. An idempotent put that is repeated may overwrite an item that another client has put in between. `repeat_writes=False`
    avoids that.
 6. A transaction that may have been performed is repeated only while DynamoDB remembers its token. `Caller` keeps the time.
+7. A conflict with a transaction is retried for `CONFLICTS_MAX_S`, with short pauses: on a busy item, a caller that pauses for
+   long only loses to newer ones. A policy with fewer attempts than the default wants an early error, and gets it.
 """
 
+import math
 import re
 from collections.abc import Mapping
 from typing import Any, Final
@@ -30,13 +33,18 @@ from trinamo.client.errors import (
     ClientError,
     DynamoError,
     OutcomeUnknown,
+    TransactionConflict,
     TransactionInProgress,
     Unreachable,
     advise,
 )
 from trinamo.client.network.transport import Lost, NotDynamoDB, NotListening, Unsent
 
+CONFLICTS_MAX_S: Final = 20.0
 IN_PROGRESS_MAX_S: Final = 30.0
+_TRIES_MAX: Final = 10
+_CONFLICT_PAUSE_S_MIN: Final = 0.01  # so that the deadline comes in virtual time too
+_CONFLICT_PAUSE_S_MAX: Final = 1.0
 _IN_PROGRESS_PAUSE_S: Final = 1.0
 _READS: Final = re.compile(r"Get|Query$|Scan$|BatchGet|Describe|List|TransactGet|SearchVectors$")
 _STATEMENTS: Final = frozenset({"ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction"})
@@ -67,7 +75,8 @@ class Policy:
     """How often operations are tried, and how long to pause between attempts.
 
     An operation has at most `tries_max` attempts. The defaults are
-    `Policy(tries_max=10, pause_s=0.025, pause_s_max=5.0, repeat_writes=True, wait_for_service=False)`.
+    `Policy(tries_max=10, pause_s=0.025, pause_s_max=5.0, repeat_writes=True, wait_for_service=False)`. Unless
+    `tries_max` is below that default, a conflict with a transaction is retried for 20 seconds, with pauses of up to one.
 
     Each pause is random, between 0 and a bound that starts at `pause_s` and doubles up to `pause_s_max`, so that
     clients that failed together do not retry together. With `repeat_writes`, idempotent writes are repeated even if
@@ -75,7 +84,7 @@ class Policy:
     connection. That suits programs that start together with their service.
     """
 
-    tries_max: int = attrs.field(default=10, validator=attrs.validators.ge(1))
+    tries_max: int = attrs.field(default=_TRIES_MAX, validator=attrs.validators.ge(1))
     pause_s: float = 0.025
     pause_s_max: float = 5.0
     repeat_writes: bool = True
@@ -103,9 +112,14 @@ class Attempts:
     tries: int = 0
     uncertain: Exception | None = None  # the first failure after which it may have been performed
     waited_s: float = 0.0  # for an earlier attempt that was still in progress
+    conflicts: int = 0
+    conflicts_end: float = math.inf
+    conflict_pauses_s: float = 0.0  # they end the retries too, because a test may freeze the clock
 
-    def failed(self, failure: Exception, rng: Rng) -> float:
+    def failed(self, failure: Exception, rng: Rng, now: float) -> float:
         """Return how long to wait before the next attempt, or raise the error for the caller."""
+        if isinstance(failure, TransactionConflict) and self.policy.tries_max >= _TRIES_MAX:
+            return self._conflicted(failure, rng, now)
         waits = self.policy.tries_max > 1 and self.waited_s < IN_PROGRESS_MAX_S
         if waits and isinstance(failure, TransactionInProgress):
             wait = min(_IN_PROGRESS_PAUSE_S, self.waited_s + self.policy.pause_s)
@@ -131,6 +145,22 @@ class Attempts:
                 advise(unreachable, "check the address, or start a server with `trinamo dev`")
             raise unreachable from failure
         raise failure
+
+    def _conflicted(self, conflict: TransactionConflict, rng: Rng, now: float) -> float:
+        policy = self.policy
+        self.conflicts += 1
+        self.conflicts_end = min(self.conflicts_end, now + CONFLICTS_MAX_S)
+        is_late = now >= self.conflicts_end or self.conflict_pauses_s >= CONFLICTS_MAX_S
+        if is_late and self.conflicts >= policy.tries_max:
+            if self.uncertain is not None:
+                raise self._unknown() from self.uncertain
+            raise conflict
+        bound = min(
+            _CONFLICT_PAUSE_S_MAX, policy.pause_s_max, policy.pause_s * 2.0 ** min(self.conflicts, 30)
+        )
+        pause: float = max(_CONFLICT_PAUSE_S_MIN, rng.random() * bound)
+        self.conflict_pauses_s += pause
+        return pause
 
     def _unknown(self) -> ClientError:
         unknown = OutcomeUnknown(self.operation, str(self.uncertain))
