@@ -53,7 +53,12 @@ def profile(cluster, tmp_path, monkeypatch):
 
 @pytest.mark.parametrize(
     "settings",
-    [f"endpoint_url = {OTHER}", f"services = own\n[services own]\ndynamodb =\n  endpoint_url = {OTHER}"],
+    [
+        f"endpoint_url = {OTHER}",
+        f"services = own\n[services own]\ndynamodb =\n  endpoint_url = {OTHER}",
+        f"services = own\n[services  own]\ndynamodb =\n  endpoint_url = {OTHER}",
+        f'services = my own\n[services "my own"]\ndynamodb =\n  endpoint_url = {OTHER}',
+    ],
 )
 def test_a_profile_with_another_endpoint_stops_writes_and_warns_of_reads(cluster, profile, settings):
     profile(settings)

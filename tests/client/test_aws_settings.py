@@ -84,7 +84,7 @@ class Clock(SystemEnvironment):
 
 @attrs.frozen
 class Case:
-    """`result` is the error, or the Region and the path of the last request. `differs` is botocore's result and the reason."""
+    """`result` is the error, or the Region and the path of the last request."""
 
     result: str = "eu-west-1 /"
     faults: dict = attrs.Factory(dict)
@@ -95,8 +95,6 @@ class Case:
     response_s: int = 0
     calls: int = 1
     is_url: bool = False
-    differs: tuple | None = None
-    logs: str | None = None
 
 
 NONE = "NoCredentials"
@@ -119,25 +117,11 @@ CASES = {
         f"path {path}": Case(f"eu-west-1 {path}", variables={"AWS_ENDPOINT_URL": "{url}" + path})
         for path in ("/db", "/db/v1/", "/a%20b:c")
     },
-    "a path that does not exist": Case(
-        variables={"AWS_ENDPOINT_URL": "{url}/missing"},
-        differs=("404", "Earlier releases dropped the path."),
-        logs="has no path /missing",
-    ),
+    "a path that does not exist": Case("404", variables={"AWS_ENDPOINT_URL": "{url}/missing"}),
     "more attempts": Case(faults={"call": [503] * 11}, variables={"AWS_MAX_ATTEMPTS": "12"}),
     "more attempts in the profile": Case("503", {"call": [503] * 12}, profile="max_attempts = 12"),
-    "fewer attempts": Case(
-        faults={"call": [503] * 2},
-        variables={"AWS_MAX_ATTEMPTS": "2"},
-        differs=("503", "Programs rely on ten attempts."),
-        logs="Policy(tries_max=2)",
-    ),
-    "URL and the Region of a profile": Case(
-        "us-east-1 /",
-        is_url=True,
-        differs=("eu-west-1 /", "Programs have their tables in us-east-1."),
-        logs='region="eu-west-1"',
-    ),
+    "fewer attempts": Case("503", {"call": [503] * 2}, {"AWS_MAX_ATTEMPTS": "2"}),
+    "URL and the Region of a profile": Case(is_url=True),
     "URL and the Region of a variable": Case(
         "eu-north-1 /", variables={"AWS_DEFAULT_REGION": "eu-north-1"}, is_url=True
     ),
@@ -225,16 +209,14 @@ SLOW = [pytest.param(Case(faults={"token": [SILENT]}), id="Docker", marks=pytest
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", [*(pytest.param(case, id=name) for name, case in CASES.items()), *SLOW])
-def test_the_client_reaches_aws_like_botocore_or_has_a_reason(play, loader, caplog, monkeypatch, case):
-    expected, reason = case.differs or (case.result, "no difference is known")
-    assert with_botocore(play(case), loader) == expected, reason
+def test_the_client_reaches_aws_like_botocore(play, loader, caplog, monkeypatch, case):
+    assert with_botocore(play(case), loader) == case.result
     if SILENT in case.faults.get("token", ()):
         monkeypatch.setattr("trinamo.client.aws.metadata.SOURCE_S_MAX", 0.5)
         assert with_client(play(case)) == case.result
         return
     assert [with_client(play(case)) for _ in range(2)] == [case.result] * 2
-    lines = [record.getMessage() for record in caplog.records if record.name == "trinamo.client"]
-    assert [case.logs in line for line in lines] == ([True] if case.logs else [])
+    assert not [record for record in caplog.records if record.name == "trinamo.client"]
 
 
 def test_a_container_may_have_any_loopback_address(play, monkeypatch):
@@ -258,9 +240,14 @@ def test_a_token_that_never_arrives_names_the_hop_limit_after_the_configured_tim
         call(play(Case(faults={"token": [SILENT]}, variables=variables, needs_token=True)))
 
 
-def test_an_invalid_number_is_logged_and_ignored(play, caplog):
-    call(play(Case(variables={"AWS_METADATA_SERVICE_TIMEOUT": "soon", "AWS_MAX_ATTEMPTS": "0"})))
-    assert caplog.text.count("must be a positive number") == 2
+def test_an_invalid_timeout_is_logged_and_ignored(play, caplog):
+    call(play(Case(variables={"AWS_METADATA_SERVICE_TIMEOUT": "soon"})))
+    assert caplog.text.count("must be a positive number") == 1
+
+
+def test_an_invalid_number_of_attempts_is_rejected(play):
+    with pytest.raises(ValueError, match=r"AWS_MAX_ATTEMPTS.*'few'.*retries="):
+        call(play(Case(variables={"AWS_MAX_ATTEMPTS": "few"})))
 
 
 def test_an_outage_is_survived_as_long_as_the_service_accepts_the_credentials(play):

@@ -41,11 +41,7 @@ def selected_profile(given: str | None = None) -> Profile:
     name = given or _named_by_environment() or "default"
     config = _sections("AWS_CONFIG_FILE", "config")
     credentials = _sections("AWS_SHARED_CREDENTIALS_FILE", "credentials")
-    in_config, in_credentials = None, credentials.get(name)
-    for section, settings in config.items():
-        kind, _, rest = section.partition(" ")
-        if section == name == "default" or (kind == "profile" and rest.strip().strip("\"'") == name):
-            in_config = settings
+    in_config, in_credentials = _section(config, "profile", name), credentials.get(name)
     if in_config is None and in_credentials is None:  # the two files' forms of a section are often mixed up
         in_config, in_credentials = config.get(name), credentials.get(f"profile {name}")
     return Profile(name, bool(given), in_config, in_credentials)
@@ -62,10 +58,20 @@ def profile_for_settings(given: str | None = None) -> Profile:
 def dynamodb_endpoint(profile: Profile) -> str | None:
     """Return the URL that a profile, or its `services` section, sets for DynamoDB."""
     if services := profile.settings.get("services"):
-        section = _sections("AWS_CONFIG_FILE", "config").get(f"services {services}", {})
+        section = _section(_sections("AWS_CONFIG_FILE", "config"), "services", services) or {}
         if found := re.search(r"^endpoint_url[ \t]*=[ \t]*(\S+)", section.get("dynamodb", ""), re.MULTILINE):
             return found[1]
     return profile.settings.get("endpoint_url") or None
+
+
+def _section(config: Mapping[str, dict[str, str]], kind: str, name: str) -> dict[str, str] | None:
+    """Return the last section such as `[profile work]`. The name may be in quotes."""
+    for header, settings in reversed(list(config.items())):
+        words = header.split(maxsplit=1)
+        is_default = kind == "profile" and header == name == "default"
+        if is_default or (len(words) == 2 and words[0] == kind and words[1].strip().strip("\"'") == name):
+            return settings
+    return None
 
 
 def _named_by_environment() -> str | None:
