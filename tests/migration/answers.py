@@ -10,6 +10,7 @@ Call = Callable[[Owner, str, Tree], Awaitable[Tree]]
 
 HOME: Final = "000000000000", "us-east-1"
 ABROAD: Final = (HOME[0], "sa-east-1")  # has the replica of a global table
+CHINA: Final = (HOME[0], "cn-north-1")
 OWNERS: Final = (HOME, ("000000000000", "eu-west-1"), ("111122223333", "us-east-1"))
 UNFINISHED: Final = "unfinished-"
 """The prefix of tables with work in progress. Their indexes and descriptions change when a cluster continues it."""

@@ -508,20 +508,22 @@ def pack(folder: Path, target: Path) -> None:
                 archive.addfile(member, io.BytesIO(content))
 
 
+@contextmanager
+def recording(name: str, commit: str) -> Iterator[tuple[Path, Path]]:
+    """Yield the source of a commit and an empty folder, which then becomes the fixture `name`."""
+    with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory() as folder:
+        code = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
+        subprocess.run(["tar", "-x", "-C", source], input=code, check=True)
+        yield Path(source), Path(folder)
+        pack(Path(folder), Path(__file__).with_name("fixtures") / f"{name}.tar.xz")
+        print(f"wrote {name}")
+
+
 def main(names: Sequence[str]) -> None:
     for name in names or FIXTURES:
-        with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory() as folder:
-            fixture = FIXTURES[name]
-            code = subprocess.run(
-                ["git", "archive", fixture.commit or RELEASES[fixture.format]],
-                cwd=ROOT,
-                check=True,
-                stdout=subprocess.PIPE,
-            )
-            subprocess.run(["tar", "-x", "-C", source], input=code.stdout, check=True)
-            make(fixture, Path(source), Path(folder))
-            pack(Path(folder), Path(__file__).with_name("fixtures") / f"{name}.tar.xz")
-            print(f"wrote {name}")
+        fixture = FIXTURES[name]
+        with recording(name, fixture.commit or RELEASES[fixture.format]) as (source, folder):
+            make(fixture, source, folder)
 
 
 if __name__ == "__main__":
