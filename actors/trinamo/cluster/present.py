@@ -1,7 +1,7 @@
 """Gives the present a time in whole milliseconds, which names the same state later (docs/design/time.md).
 
-A running clock is rounded up, and the request waits for that time. A frozen clock never gets there, and a wait in virtual
-time would change the replay of a seed. In both cases, the timeline pins the rounded time to the present.
+A running clock is rounded up, and the request waits for that time. A frozen clock never gets there, and neither does
+virtual time while another task is busy. In both cases, the timeline pins the rounded time to the present.
 
 A time that is reported again names the later state. The last 10,000 pins are kept, in memory.
 """

@@ -83,7 +83,6 @@ class LedgerCleanup(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._last = self._next = float("-inf")  # by the wall clock
-        self._together = context.host.bounds.cleans_together
 
     async def reconcile(self) -> None:
         """Read the whole ledger, at most once in `CLEANUP_INTERVAL_S`, however often this is called."""
@@ -98,12 +97,12 @@ class LedgerCleanup(ControlLoop):
             found = [each for each in entries if each.record and transactions.seems_over(each.record)]
             kept += len(entries) - len(found)
             old += found
-            if len(old) >= _BATCH_RECORDS or not self._together:
+            if len(old) >= _BATCH_RECORDS:
                 failure, old = await self._remove(old) or failure, []
             start = entries[-1].key + b"\x00"
         if old:
             failure = await self._remove(old) or failure
-        if kept >= LARGE_LEDGER and self._together:
+        if kept >= LARGE_LEDGER:
             self._next = now + LARGE_INTERVAL_S
         if failure is not None:
             raise failure
@@ -111,14 +110,12 @@ class LedgerCleanup(ControlLoop):
     async def _remove(self, old: list[LedgerEntry]) -> OperatingError | None:
         """Return any failure. If one table is unavailable, the other records are still removed."""
         transactions, failure = self.context.transactions, None
-        if self._together:  # keys come from random tokens, so their order would change a seeded run
-            old.sort(key=lambda each: each.record.transaction if each.record else b"")
-        # Replay tokens count the task switch of an empty slice.
-        for first in range(0, len(old) or 1, ROWS_PER_SLICE):
+        # Keys come from random tokens, so their order would change a seeded run.
+        old.sort(key=lambda each: each.record.transaction if each.record else b"")
+        for first in range(0, len(old), ROWS_PER_SLICE):
             rest: Sequence[LedgerEntry] = old[first : first + ROWS_PER_SLICE]
-            if self._together:
-                with suppress(OperatingError):  # each is then tried by itself
-                    rest = await transactions.remove_finished(rest)
+            with suppress(OperatingError):  # each is then tried by itself
+                rest = await transactions.remove_finished(rest)
             try:
                 await for_each(rest, transactions.remove_if_over)
             except OperatingError as error:

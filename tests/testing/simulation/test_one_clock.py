@@ -48,10 +48,10 @@ def export(bucket):
     return client.describe_export(ExportArn=begun["ExportArn"])["ExportDescription"]["ExportStatus"]
 
 
-def test_an_export_prefers_motos_bucket_to_the_built_in_one():
+def test_an_export_needs_a_bucket_of_moto():
     def test(sim):
         [caller] = sim.together(lambda: [export("exports"), export("archive")])
-        assert caller.result == ["COMPLETED", "FAILED"]
+        assert caller.result == ["FAILED", "FAILED"]
         for bucket in "exports", "archive":
             s3.create_bucket(Bucket=bucket)
             assert export(bucket) == "COMPLETED"

@@ -12,6 +12,7 @@ import pytest
 
 from own_settings import neutral_environment
 from testing.simulation.support import ITEMS
+from trinamo.base.release import RELEASE
 
 pytestmark = pytest.mark.slow
 
@@ -186,7 +187,7 @@ def test_a_script_needs_neither_pytest_nor_boto3_and_hash_order_is_named(tmp_pat
     apple_first, pear_first = seeds["apple\n"], seeds["pear\n"]
 
     _, output = run(tmp_path, "check.py", "apple", PYTHONHASHSEED=apple_first)
-    [token] = re.findall(r"^replay: TRINAMO_REPLAY=(A2:kill@\w+) \S+ check.py apple$", output, re.MULTILINE)
+    [token] = re.findall(r"^replay: TRINAMO_REPLAY=(A2:kill@\S+) \S+ check.py apple$", output, re.MULTILINE)
     _, same = run(tmp_path, "check.py", "apple", PYTHONHASHSEED=apple_first, TRINAMO_REPLAY=token)
     _, other = run(tmp_path, "check.py", "apple", PYTHONHASHSEED=pear_first, TRINAMO_REPLAY=token)
     assert "the replay failed with 1 fault" in same
@@ -198,4 +199,5 @@ def test_the_guide_shows_the_real_timeline(tmp_path):
     shutil.copy(DOCS / "recipes/test_lease.py", tmp_path)
     _, output = run_pytest(tmp_path, "--runxfail", "-k", "one_job")
     shown = (DOCS / "bugs/simulate.md").read_text().split("```text\n")[1].split("```")[0]
+    shown = re.sub(r"(?<=@\w{6}-)\S+", RELEASE, shown)
     assert [line for line in shown.splitlines() if line.strip() not in output] == []

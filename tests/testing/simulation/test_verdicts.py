@@ -15,6 +15,7 @@ from botocore.exceptions import ClientError
 
 from testing.simulation.retries import ten_attempts
 from testing.simulation.support import ITEMS, Runner, add, fails, passes, plan_in, read, table
+from trinamo.base.release import RELEASE
 from trinamo.testing import SimulationStopped, simulate
 from trinamo.testing.simulation.plans import caller_name, read_replay
 
@@ -224,7 +225,9 @@ def test_a_wrong_call_of_together_is_explained(test, message):
     assert message in fails(test, Exception)
 
 
-@pytest.mark.parametrize("token", ["undisturbed", "B2:hold1,AA10:lost_answer,C:late1000,seed7@00ff12"])
+@pytest.mark.parametrize(
+    "token", ["undisturbed", f"B2:hold1,AA10:lost_answer,C:late1000,seed7@00ff12-{RELEASE}"]
+)
 def test_a_token_is_read_as_it_was_written(token):
     assert str(read_replay(token)) == token
 
@@ -233,6 +236,14 @@ def test_a_token_is_read_as_it_was_written(token):
 def test_a_wrong_token_is_rejected(token):
     with pytest.raises(ValueError, match="is not a fault"):
         read_replay(token)
+
+
+@pytest.mark.parametrize(("suffix", "release"), [("", "0.18.0 or earlier"), ("-7.1.0", "7.1.0")])
+def test_a_token_of_another_release_gets_one_line_and_no_run(suffix, release):
+    report = fails(lambda sim: pytest.fail("it has run"), ValueError, Runner(f"A1:kill@00ff12{suffix}"))
+    assert report == (
+        f"the token is from Trinamo {release}, and this is {RELEASE}: run the test without the token to get a new one"
+    )
 
 
 def test_callers_are_named_like_columns():

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 import attrs
 
 from trinamo.cluster import TableRecord
-from trinamo.cluster.chosen_moments import moments_of
 from trinamo.cluster.past import HistoryBounds, moment_of
 from trinamo.formats.export_layout import INCREMENT
 from trinamo.model.backups.backup_errors import ambiguous_time
@@ -45,4 +44,4 @@ class ExportMoments:
             period = described.get(INCREMENT, {})
             end = period.get("ExportToTime", described.get("ExportTime"))
             if end == time and described["TableId"] == self._table.table_id and job.status != "FAILED":
-                yield from moments_of(job, self._timeline)[-1:]
+                yield from job.stored_moments[-1:]

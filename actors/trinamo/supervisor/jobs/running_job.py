@@ -16,7 +16,6 @@ import trio
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.cluster.catalog import CatalogChange, Tables
-from trinamo.cluster.chosen_moments import moments_of
 from trinamo.cluster.job_ledger import JobLedger
 from trinamo.cluster.jobs import without_running
 from trinamo.cluster.records import Counters, TableRecord
@@ -54,7 +53,7 @@ class RunningJob:
         self.arn = job.arn
         self.kind = job.kind
         self.described = job.describe()
-        self.moments = moments_of(job, context.router.timeline)
+        self.moments = job.stored_moments
         self.is_resumed = bool(job.progress)
         """Whether an earlier run may have done work that the checkpoint lacks."""
         self._job = job

@@ -48,7 +48,7 @@ class RetentionLoop(TableLoop):
 
     def try_to_rest(self, led: LedPartition, until_us: float) -> bool:
         """Let a partition rest until a wall-clock time. Returns False if it is awake, and so may have entries to apply."""
-        if not (self.context.host.bounds.tables_rest and led.replica.core.hibernating):
+        if not led.replica.core.hibernating:
             return False
         table_id = led.table.table_id
         self._rests_until[table_id] = min(until_us, self._rests_until.get(table_id, math.inf))

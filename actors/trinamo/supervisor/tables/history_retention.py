@@ -26,8 +26,7 @@ class HistoryRetention(RetentionLoop):
         self._may_exceed_bound = False
 
     def has_data(self, replica: ReplicaView) -> bool:
-        # Without rests, each table with a history is due anyway.
-        return self.context.host.bounds.tables_rest and bool(replica.state.history.totals.size)
+        return bool(replica.state.history.totals.size)
 
     def has_work(self, table: TableRecord) -> bool:
         if table.keeps_history or table.table_id in self._with_history:
@@ -65,7 +64,7 @@ class HistoryRetention(RetentionLoop):
             self._with_history.pop(table_id, None)
         every = () if table is None else list(self.context.led(table))
         left = [led for led in every if not await self._reconcile_history(led)]
-        return not left and (self.context.host.bounds.tables_rest or table_id not in self._with_history)
+        return not left
 
     async def reconcile_partition(self, table: TableRecord, partition: PartitionId) -> bool:
         led = self.context.find_led_in(table, partition, indexes=False)

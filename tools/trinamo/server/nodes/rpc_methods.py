@@ -87,18 +87,14 @@ async def _delete_expired(cluster: LiveCluster, parameters: Parameters) -> bool:
     return False
 
 
-async def _remove_outdated(cluster: LiveCluster, parameters: Parameters) -> None:
+async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
     """Remove records of the change feed, shards, versions and records of the catalog that are too old."""
 
     async def remove(node: Node) -> None:
         for kind in (Retention, HistoryRetention, CatalogCleanup):
             await node.supervisor.informed_child(kind).attempt()
 
-    if parameters.get("in_one_task"):  # in `simulate`, another task would change what a replay token does
-        for node in cluster.nodes:
-            await remove(node)
-    else:
-        await _on_each_node(cluster, remove)
+    await _on_each_node(cluster, remove)
 
 
 async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:

@@ -25,7 +25,7 @@ A *notice* is a line of the report that changes no result, such as a hint that s
     runs, fixtures/           the state with which each run starts
     plans, records            what a run is to do, with its replay token; what it has done
     driver, timers            one run: gives turns to the world's threads and the nodes, and moves the time
-    cluster                   the nodes of one run, with `buckets` for S3 and `replay_router` between them
+    cluster                   the nodes of one run
     stream_order              how a seed reorders stream records
     exploration/              which runs a test gets
     injection/                which faults a request gets

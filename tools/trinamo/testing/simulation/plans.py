@@ -9,12 +9,14 @@ With the part `lazy`, a declared table is created at its first use. That can cha
 
 In the example, B's second request is held until another caller has made one write, and A's first request loses its
 response. C starts 1,000 ms late, and the seed is 7. The number after a fault's name is its *size*. A token may end with
-`@` and a checksum of the code.
+`@`, a checksum of the code and the release, as in `@4b510e-0.19.0`. Another release may make another run from the same plan.
 """
 
 import re
 from enum import StrEnum, auto
 from typing import Final, NamedTuple
+
+from trinamo.base.release import RELEASE, UNNAMED
 
 
 class FaultKind(StrEnum):
@@ -103,12 +105,18 @@ class Replay(NamedTuple):
     def __str__(self) -> str:
         text = f"{self.plan},{_ALL_SERVICES}" if self.has_all_services else str(self.plan)
         text += f",{_LAZY}" * self.is_lazy
-        return f"{text}@{self.checksum}" if self.checksum else text
+        return f"{text}@{self.checksum}-{RELEASE}" if self.checksum else text
 
 
 def read_replay(token: str) -> Replay:
     """Raises `ValueError`."""
-    text, _, checksum = token.strip().partition("@")
+    text, _, origin = token.strip().partition("@")
+    checksum, _, release = origin.partition("-")
+    if origin and release != RELEASE:
+        raise ValueError(
+            f"the token is from Trinamo {release or UNNAMED}, and this is {RELEASE}:"
+            " run the test without the token to get a new one"
+        )
     faults, starts, seed = [], [], 0
     parts = text.split(",")
     for part in (each for each in parts if each not in (UNDISTURBED, _LAZY, _ALL_SERVICES)):
