@@ -128,12 +128,12 @@ def test_failures_lead_to_a_retry_or_an_error(
 ) -> None:
     attempts = Policy(tries_max=5).begin(*operation)
     for failure in failures[:-1]:
-        attempts.failed(failure, RNG, 0.0)
+        attempts.failed(failure, RNG)
     if error is None:
-        assert attempts.failed(failures[-1], RNG, 0.0) >= 0
+        assert attempts.failed(failures[-1], RNG) >= 0
     else:
         with pytest.raises(error) as raised:
-            attempts.failed(failures[-1], RNG, 0.0)
+            attempts.failed(failures[-1], RNG)
         assert type(raised.value) is error
         if error is OutcomeUnknown:
             assert isinstance(raised.value.__cause__, Lost | DynamoError)
@@ -141,8 +141,8 @@ def test_failures_lead_to_a_retry_or_an_error(
 
 def test_a_service_that_was_never_reached_is_waited_for_only_on_request() -> None:
     with pytest.raises(Unreachable):
-        Policy().begin(*GET).failed(NotListening("x"), RNG, 0.0)
-    assert Policy(wait_for_service=True).begin(*GET).failed(NotListening("x"), RNG, 0.0) >= 0
+        Policy().begin(*GET).failed(NotListening("x"), RNG)
+    assert Policy(wait_for_service=True).begin(*GET).failed(NotListening("x"), RNG) >= 0
 
 
 def test_pauses_are_random_below_a_bound_that_doubles() -> None:
@@ -158,11 +158,11 @@ def test_pauses_are_random_below_a_bound_that_doubles() -> None:
 def test_an_attempt_that_is_in_progress_is_waited_for() -> None:
     failure = error_of(400, b'{"__type": "x#TransactionInProgressException"}')
     attempts = Policy(tries_max=2, pause_s=0.1).begin("TransactWriteItems", {"ClientRequestToken": "x"})
-    pauses = [attempts.failed(failure, RNG, 0.0) for _ in range(33)]
+    pauses = [attempts.failed(failure, RNG) for _ in range(33)]
     assert pauses[:6] == pytest.approx([0.1, 0.2, 0.4, 0.8, 1, 1])
     assert IN_PROGRESS_MAX_S <= sum(pauses) < IN_PROGRESS_MAX_S + 1
-    attempts.failed(failure, RNG, 0.0)
+    attempts.failed(failure, RNG)
     with pytest.raises(TransactionInProgress):
-        attempts.failed(failure, RNG, 0.0)
+        attempts.failed(failure, RNG)
     with pytest.raises(TransactionInProgress):
-        Policy(tries_max=1).begin("TransactWriteItems", {}).failed(failure, RNG, 0.0)
+        Policy(tries_max=1).begin("TransactWriteItems", {}).failed(failure, RNG)

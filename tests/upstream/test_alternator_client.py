@@ -69,10 +69,12 @@ async def test_none_is_left_out_of_index_keys_after_one_description(autojump_clo
 
 
 @pytest.mark.slow
-async def test_the_last_write_of_a_repeated_key_wins(autojump_clock):
+async def test_a_batch_may_repeat_an_item_or_a_key_but_not_the_key_of_another_item(autojump_clock):
     async with staged() as (_, stage):
         orders = await stage.orders()
-        await orders.batch_put([KEY | {"v": 1}, KEY | {"v": 2}])
+        with pytest.raises(ValidationError, match="same key"):
+            await orders.batch_put([KEY | {"v": 1}, KEY | {"v": 2}])
+        await orders.batch_put([KEY | {"v": 2}, KEY | {"v": 2}])
         assert await orders.scan().all() == [KEY | {"v": 2}]
         await orders.batch_delete([KEY, KEY])
         assert await orders.scan().all() == []

@@ -42,7 +42,6 @@ from trinamo.client.network.transport import Lost, NotDynamoDB, NotListening, Un
 
 CONFLICTS_MAX_S: Final = 20.0
 IN_PROGRESS_MAX_S: Final = 30.0
-_TRIES_MAX: Final = 10
 _CONFLICT_PAUSE_S_MIN: Final = 0.01  # so that the deadline comes in virtual time too
 _CONFLICT_PAUSE_S_MAX: Final = 1.0
 _IN_PROGRESS_PAUSE_S: Final = 1.0
@@ -76,7 +75,7 @@ class Policy:
 
     An operation has at most `tries_max` attempts. The defaults are
     `Policy(tries_max=10, pause_s=0.025, pause_s_max=5.0, repeat_writes=True, wait_for_service=False)`. Unless
-    `tries_max` is below that default, a conflict with a transaction is retried for 20 seconds, with pauses of up to one.
+    `tries_max` is below that default, a conflict with a transaction is retried for 20 seconds, with shorter pauses.
 
     Each pause is random, between 0 and a bound that starts at `pause_s` and doubles up to `pause_s_max`, so that
     clients that failed together do not retry together. With `repeat_writes`, idempotent writes are repeated even if
@@ -84,7 +83,7 @@ class Policy:
     connection. That suits programs that start together with their service.
     """
 
-    tries_max: int = attrs.field(default=_TRIES_MAX, validator=attrs.validators.ge(1))
+    tries_max: int = attrs.field(default=10, validator=attrs.validators.ge(1))
     pause_s: float = 0.025
     pause_s_max: float = 5.0
     repeat_writes: bool = True
@@ -102,6 +101,9 @@ class Policy:
         return rng.random() * bound
 
 
+_DEFAULT: Final = Policy()
+
+
 @attrs.define
 class Attempts:
     """The attempts at one operation."""
@@ -116,9 +118,9 @@ class Attempts:
     conflicts_end: float = math.inf
     conflict_pauses_s: float = 0.0  # they end the retries too, because a test may freeze the clock
 
-    def failed(self, failure: Exception, rng: Rng, now: float) -> float:
+    def failed(self, failure: Exception, rng: Rng, now: float = 0.0) -> float:
         """Return how long to wait before the next attempt, or raise the error for the caller."""
-        if isinstance(failure, TransactionConflict) and self.policy.tries_max >= _TRIES_MAX:
+        if isinstance(failure, TransactionConflict) and self.policy.tries_max >= _DEFAULT.tries_max:
             return self._conflicted(failure, rng, now)
         waits = self.policy.tries_max > 1 and self.waited_s < IN_PROGRESS_MAX_S
         if waits and isinstance(failure, TransactionInProgress):
