@@ -402,7 +402,7 @@ def start(request: Callable[[], object]) -> None:
 
 
 def leave_split_and_locks(db: Release) -> None:
-    """Return while a split is in progress, and a transaction has locks."""
+    """Return just after a split, while a transaction has locks."""
     for node in db.control("cluster")["nodes"]:
         db.control("faults", {"verb": "delay", "from": node["id"], "ms": 60})
     count = len(db.control("cluster")["partitions"])

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Final
 
 from migration.answers import CHINA, Tree
-from migration.make_fixtures import RELEASES, Release, recording, running, s, stream, wait_for
+from migration.make_fixtures import RELEASES, Release, recording, running, s, start, stream, wait_for
 
 
 def write_arns(db: Release) -> Tree:
@@ -51,10 +51,26 @@ def begin_export(db: Release) -> Tree:
     return db.call("ExportTableToPointInTime", TableArn=arn, S3Bucket="bucket", **request)
 
 
+def begin_split(db: Release) -> Tree:
+    """Slow links let the kill come after the catalog has the split, and before the split ends."""
+    db.create("orders", "id:S")
+    for number in range(20):
+        db.put("orders", id=s(number))
+    items = db.call("Scan", TableName="orders", ConsistentRead=True)["Items"]
+    for node in db.control("cluster")["nodes"]:
+        db.control("faults", {"verb": "delay", "from": node["id"], "ms": 100})
+    start(lambda: db.control("split", {"table": "orders"}))
+    time.sleep(1.2)
+    return {"items": items}
+
+
+ONE_NODE: Final = ["--nodes", "1"]
 FORMS: Final[dict[str, tuple[str, list[str], Callable[[Release], Tree]]]] = {
-    "arns-format5": (RELEASES[5], [], write_arns),
-    "bulk-put-0.11.0": ("989756ab", [], write_bulk_put),
-    "export-0.14.0": ("78ceb0a6", ["--mode", "realistic", "--s3", "."], begin_export),
+    "arns-format5": (RELEASES[5], ONE_NODE, write_arns),
+    "bulk-put-0.11.0": ("989756ab", ONE_NODE, write_bulk_put),
+    "export-0.14.0": ("78ceb0a6", [*ONE_NODE, "--mode", "realistic", "--s3", "."], begin_export),
+    "split-0.2.0": (RELEASES[4], [], begin_split),
+    "split-0.18.0": ("c05f3524", [], begin_split),
 }
 
 if __name__ == "__main__":
@@ -62,6 +78,6 @@ if __name__ == "__main__":
         commit, flags, write = FORMS[fixture]
         with recording(f"old_forms/{fixture}", commit) as (code, folder):
             (folder / "bucket").mkdir()
-            with running(code, folder, ["--nodes", "1", *flags], kill=True) as release:
+            with running(code, folder, flags, kill=True) as release:
                 recorded = {"answers": write(release), "time": time.time()}
             (folder / "answers.json").write_text(json.dumps(recorded, indent=1))

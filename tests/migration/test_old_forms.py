@@ -67,3 +67,12 @@ async def test_a_backup_in_china_is_restored_by_its_arn_with_the_partition_aws(t
     async with opened(directory) as db:
         await db.call(CHINA, "RestoreTableFromBackup", request)
         assert await scan(db.call, CHINA, "restored") == [{"id": {"S": "first"}}]
+
+
+@pytest.mark.parametrize("release", ["0.2.0", "0.18.0"])
+async def test_a_split_that_a_kill_interrupted_ends_with_all_items(release, tmp_path, autojump_clock):
+    directory = unpack(f"old_forms/split-{release}", tmp_path)
+    async with opened(directory) as db:
+        view = db.cluster.nodes[0].view
+        await until(db.cluster, lambda: [len(each.partitions) for each in view.tables.values()] == [2])
+        assert await scan(db.call, HOME, "orders") == directory.answers["items"]

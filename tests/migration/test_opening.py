@@ -123,7 +123,7 @@ async def test_a_trigger_and_a_destination_continue_where_they_were(name: str, t
 
 
 @pytest.mark.slow
-async def test_a_transaction_in_doubt_is_decided_and_a_split_ends(
+async def test_a_transaction_in_doubt_is_decided_after_a_split(
     tmp_path: Path, autojump_clock: MockClock
 ) -> None:
     async with opened(unpack("format4-killed", tmp_path)) as db:
