@@ -1,7 +1,5 @@
 """Under `trinamo run --chaos`, the order of a table-driven test's rows does not decide the level of a race."""
 
-import json
-
 import pytest
 
 from cli.test_run_chaos import Project, reported
@@ -47,17 +45,3 @@ def test_any_row_can_confirm_a_race(tmp_path, condition, rows, races):
     (tmp_path / "test_shop.py").write_text(SUITE.format(rows=rows))
     result = project.chaos(flags=["--chaos-only", "race"])
     assert (len(reported(result)), result.returncode) == (races, races), result.stderr
-
-
-def test_advice_in_a_baseline_of_0_17_covers_a_race_that_a_later_row_confirms(tmp_path):
-    project = Project(tmp_path)
-    (tmp_path / "shop.py").write_text(SHOP.format(condition=BLIND))
-    (tmp_path / "test_shop.py").write_text(SUITE.format(rows=[60]))
-    flags = ["--chaos-only", "race", "--baseline", "known.json"]
-    project.chaos(flags=[*flags, "--update-baseline"])
-    baseline = json.loads((file := tmp_path / "known.json").read_text())
-    assert [each["level"] for each in baseline["findings"]] == ["advice"]
-    (tmp_path / "test_shop.py").write_text(SUITE.format(rows=[60, 10]))
-    for release, status in ("0.18", 1), ("0.17", 0):
-        file.write_text(json.dumps(baseline | {"written_by": release}))
-        assert project.chaos(flags=flags).returncode == status, release

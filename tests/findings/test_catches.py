@@ -269,6 +269,6 @@ def test_a_baseline_of_version_0_16_still_hides_a_loop_by_its_outer_handler(tmp_
     assert len(bugs_of(tmp_path, finding_in(tmp_path, "rates.py", without_loop), baseline=baseline)) == 1
 
 
-def test_a_comment_for_version_0_16_still_accepts_a_loop_at_its_outer_handler(tmp_path):
+def test_a_comment_at_a_handler_that_the_finding_does_not_name_accepts_nothing(tmp_path):
     text = OVER_KEYS.replace("# outer", "# chaos: accept swallowed_error")
-    assert bugs_of(tmp_path, finding_in(tmp_path, "rates.py", text)) == []
+    assert len(bugs_of(tmp_path, finding_in(tmp_path, "rates.py", text))) == 1

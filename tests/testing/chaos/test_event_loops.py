@@ -1,7 +1,5 @@
 """A coroutine gets the same verdicts on Trio as on asyncio, and its repeats leave the loop of its test intact."""
 
-import json
-
 import pytest
 
 from testing.chaos.chaos_runs import run
@@ -292,21 +290,3 @@ def test_a_mocked_call_is_examined_on_trio(tmp_path):
     write(tmp_path, {"app.py": MOCKED, "test_names.py": MOCKED_TEST})
     result = run(tmp_path, "--dynamodb-chaos-only=short_pages")
     assert [each.function for each in result.findings] == ["names"], result.output
-
-
-@pytest.mark.parametrize("is_frozen", [False, True])
-def test_only_the_advice_of_version_0_17_hides_a_race_that_it_could_not_confirm(tmp_path, is_frozen):
-    if is_frozen:
-        write(tmp_path, {"app.py": FROZEN, "test_sale.py": FROZEN_TEST})
-    else:
-        project(tmp_path, "trio", "trio")
-    options = RACES, "-k", "test_race or test_sale", "--dynamodb-baseline=known.json"
-    run(tmp_path, *options, "--dynamodb-update-baseline")
-    known = json.loads((tmp_path / "known.json").read_text())
-    assert [each["level"] for each in known["findings"]] == ["confirmed"]
-    known["findings"][0]["level"] = "advice"
-    known |= dict.fromkeys(("strict_levels", "strict_races", "strict_advice"), True)
-    for writer, fails in ("0.17", False), ("0.18", True):
-        (tmp_path / "known.json").write_text(json.dumps(known | {"written_by": writer}))
-        result = run(tmp_path, *options)
-        assert bool(result.failed) == fails, result.output

@@ -1,12 +1,9 @@
 """Pairs of a correct and a faulty function with the same requests. Chaos gives both advice, and says what it cannot tell."""
 
-import json
-
 import pytest
 
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
-from trinamo.findings.levels import OLD_KEYS
 
 pytestmark = pytest.mark.slow
 
@@ -306,15 +303,3 @@ def test_a_handler_gets_duplicates_however_its_records_arrive(delivered):
     assert "if its caller drops duplicates" in text(delivered, "listed")
     assert "only logs each delivery" in text(delivered, "logs")
     assert "stream records" not in text(delivered, "new_key")
-
-
-def test_advice_in_a_baseline_of_0_17_covers_a_handler_behind_a_decorator(delivered):
-    options = "--dynamodb-chaos-only=duplicate_records", "-k", "parsed", "--dynamodb-baseline=known.json"
-    run(delivered.folder, "--dynamodb-update-baseline", *options)
-    file = delivered.folder / "known.json"
-    baseline = json.loads(file.read_text())
-    entries = [each | {"level": "advice"} for each in baseline["findings"]]
-    baseline |= dict.fromkeys(OLD_KEYS, True) | {"findings": entries}
-    for release, fails in ("0.18", True), ("0.17", False):
-        file.write_text(json.dumps(baseline | {"written_by": release}))
-        assert bool(run(delivered.folder, *options).failed) == fails, release

@@ -148,24 +148,20 @@ class Sources:
         found = hiding_handler(finding.kind, frames)
         if found is None:
             return finding
-        if (catch := self._catch(finding, *found)) is None:
+        (_, file), handler = found
+        if finding.kind in file.accepted_at(handler):
             return None
-        # Comments and baselines may name the handler that version 0.16 found.
+        catch = self._catch(finding, *found)
+        # A baseline may name the handler that version 0.16 found.
         found_earlier = hiding_handler(finding.kind, frames, any_loop_retries=True)
         if found_earlier is None:
             return finding
-        if (earlier := self._catch(finding, *found_earlier)) is None:
-            return None
+        earlier = self._catch(finding, *found_earlier)
         return attrs.evolve(finding, catch=catch, earlier_catch=() if earlier == catch else earlier)
 
-    def _catch(
-        self, finding: Finding, frame: tuple[int, _File], handler: Handler
-    ) -> tuple[Location, ...] | None:
-        """Return the line of a handler, followed by those of its callers. Return None if a comment accepts the finding there."""
-        depth, file = frame
-        if finding.kind in file.accepted_at(handler):
-            return None
-        guarded, *callers = finding.lines[depth:]
+    def _catch(self, finding: Finding, frame: tuple[int, _File], handler: Handler) -> tuple[Location, ...]:
+        """Return the line of a handler, followed by those of its callers."""
+        guarded, *callers = finding.lines[frame[0] :]
         line = attrs.evolve(self.located(attrs.evolve(guarded, line=handler.index + 1)), in_test=False)
         return line, *callers
 

@@ -90,9 +90,7 @@ def _examine(call: ExaminedCall, rival: Rival, write: Request, addition: _Additi
     if (yield from locking_of(call, write)) is not Locking.NONE:
         return None
     text = f"B added an element to {addition.name} after A's read, and A's write lost it"
-    verdict = Verdict(
-        late, text, compared=(serial, raced), origin=raced.find(rival.read), confirmed_since="0.16"
-    )
+    verdict = Verdict(late, text, compared=(serial, raced), origin=raced.find(rival.read))
     # The rival takes no lock and sets no version. A real second call at the same pause shows whether that matters.
     twin = yield from call.run_if_it_ends(Plan(second=Second(rival.when)))
     if twin and _is_first_version(write, twin):
