@@ -47,10 +47,10 @@ class Network:
             random.Random(1),
         )
 
-    async def start(self, without_expiry=()):
+    async def start(self, expires=True):
         await trio.sleep(1000)  # the clocks drift apart
         for node in RATES:
-            system = ActorSystem(self.world(node), tuple(RATES), "test", expires=node not in without_expiry)
+            system = ActorSystem(self.world(node), tuple(RATES), "test", expires=expires)
             self.systems[node], self.listeners[node] = system, Listener(echo)
             system.register(self.listeners[node])
             self.nursery.start_soon(self.listeners[node].run)

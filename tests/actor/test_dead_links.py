@@ -52,14 +52,6 @@ async def test_a_link_stays_while_parts_of_a_large_frame_arrive(network, monkeyp
 
 
 @simulated
-async def test_the_quiet_links_of_a_node_of_0_14_stay(network):
-    await network.start(without_expiry=["n2"])
-    before = list(network.hub._channels)
-    await trio.sleep(10)
-    assert list(network.hub._channels) == before
-
-
-@simulated
 async def test_a_peer_that_has_just_continued_may_lose_its_first_report(network, monkeypatch):
     await network.start()
     continued, connect = trio.Event(), network.hub.connect

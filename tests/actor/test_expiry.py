@@ -85,7 +85,7 @@ async def test_a_relay_passes_on_the_expiry(network, is_known_as_slow):
 @pytest.mark.slow
 @simulated
 async def test_a_relay_drops_the_waiting_request_of_a_lost_sender(network):
-    await network.start(without_expiry=["n1"])
+    await network.start(expires=False)
     await use_relay(network)
     await network.slow_down("n3", "n2", 1)
     relay = network.systems["n3"]
@@ -133,17 +133,6 @@ async def test_a_new_link_sends_no_request_without_its_expiry(network):
     assert await network.call(Change(1)) is LinkDown
     await trio.sleep(0.6)
     assert await network.call(Change(2)) is Pong
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("old", ["n1", "n2"])
-@simulated
-async def test_a_node_of_0_14_gets_no_report_and_no_expiry(network, old):
-    await network.start(without_expiry=[old])
-    assert await network.call(Change(1)) is Pong
-    peers = network.systems[old]._peers
-    assert not any(link.expires for link in (*peers.links.values(), *peers._accepted))
-    assert network.listeners["n2"].heard[0].reply.expires_at() == float("inf")
 
 
 def test_an_expiry_is_never_later_by_a_slower_clock():

@@ -246,6 +246,7 @@ async def test_a_corrupt_frame_closes_only_its_link(autojump_clock: MockClock, k
 @pytest.mark.parametrize(
     "greeting",
     [
+        hello(version=PROTOCOL_VERSION - 1),
         hello(version=PROTOCOL_VERSION + 2),
         hello(cluster="another"),
         hello(node=2),
@@ -325,7 +326,7 @@ async def test_a_request_from_another_node_is_answered_once(autojump_clock: Mock
 # Versions
 
 
-@pytest.mark.parametrize("version", [PROTOCOL_VERSION - 1, PROTOCOL_VERSION + 1])
+@pytest.mark.parametrize("version", [PROTOCOL_VERSION, PROTOCOL_VERSION + 1])
 async def test_a_node_of_the_next_version_is_understood(autojump_clock: MockClock, version: int) -> None:
     """It may send fields and messages that are not known here. A request that is not known has no effect."""
     hub = MemoryHub()

@@ -17,7 +17,6 @@ from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.messages.requests import Get
 from trinamo.server.service.control_api import routes_of
-from trinamo.wire import UnknownMessage
 
 pytestmark = pytest.mark.slow
 
@@ -149,15 +148,6 @@ async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autoj
         await trio.sleep(1)
         assert mute.received == 1
         nursery.cancel_scope.cancel()
-
-
-async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock, monkeypatch):
-    async with running(nodes=4) as cluster:
-        unknown = UnknownMessage("unknown message 'actor.relay'")
-        monkeypatch.setattr(node(cluster, "n3").system, "_relay", lambda _, reply: reply.fail(unknown))
-        await drop(cluster, ("n1", "n2"), ("n2", "n1"))
-        deadline = cluster.clock.monotonic() + 5
-        assert await node(cluster, "n2").system.call("n1", CATALOG_FOLLOWER, TopologyRequest(), deadline)
 
 
 async def test_a_request_passes_at_most_one_other_node(autojump_clock):

@@ -10,7 +10,7 @@ from gateway import test_fast_path as fast
 from gateway.test_large_messages import TABLE
 from partition.test_replica import ABSENT, group, put, refused
 from trinamo.actor.queue_times import QUEUED_MAX_S
-from trinamo.base import MailboxFull, OperatingError, OutcomeUnknown
+from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import Unroutable
 from trinamo.partition.messages.requests import Write
 from trinamo.partition.messages.transactions import FinishTransaction
@@ -85,19 +85,6 @@ async def test_a_relayed_write_waits_as_long_as_the_others(autojump_clock):
         one.cluster.faults.partition(["n1"], ["n2"])
         await until(one.cluster, lambda: node(one.cluster, "n2").system.is_silent("n1"))
         assert set(await burst(one, 7, "n2")) == {None}
-
-
-@pytest.mark.slow
-async def test_a_node_of_0_13_gets_a_rejection_before_its_timeout(autojump_clock):
-    async with slow_group(autojump_clock) as one:
-        for link in node(one.cluster, "n1").system._peers._accepted:
-            link.peer_extends = False
-        sender = node(one.cluster, "n2")
-        deadline = sender.clock.monotonic() + 5
-        replies = [sender.system.ask("n1", one.id, Write(1, costly(each)), deadline) for each in range(80)]
-        assert type(await refused(replies[-1])) is MailboxFull
-        await one.write(put(b"large"))
-        assert bytes([79]) not in one.rows("n1")
 
 
 async def test_the_end_of_a_transaction_passes_a_long_queue(autojump_clock):

@@ -111,13 +111,6 @@ async def test_a_malformed_request_is_rejected_with_its_cause(autojump_clock):
                 await box.control("POST", f"chaos/subjects{path}", **body)
 
 
-async def test_an_older_adapter_may_say_that_the_clock_is_faked(autojump_clock):
-    async with examining() as (box, suite):
-        await put(box, "own")
-        await obey(box, await offer(box, has_fake_clock=True))
-    assert suite.coverage.examined == {"PutItem at notes.js:3"}
-
-
 async def test_a_control_run_must_end_like_the_offered_call(autojump_clock):
     async with examining() as (box, suite):
         await put(box, "own")

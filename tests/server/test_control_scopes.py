@@ -51,6 +51,7 @@ class Entry(NamedTuple):
 
 ROUTES = {
     "GET health": Entry(PUBLIC, "health"),
+    "GET version": Entry(PUBLIC, "version"),
     "GET cluster": Entry(OWN, "cluster", shows=True),
     "GET server": Entry(OWN, "server"),
     "GET metrics": Entry(OWN, "metrics", shows=True),

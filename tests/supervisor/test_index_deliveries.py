@@ -21,7 +21,6 @@ from supervisor.splits import (
     splits_end,
 )
 from supervisor.test_global_indexes import BY_G as SPEC_BY_G
-from trinamo.actor.peers import PROTOCOL_VERSION
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.values.items import encode_item
 from trinamo.partition.messages.feed import AdvanceCursors
@@ -80,16 +79,12 @@ def test_a_backfill_record_concerns_a_partition_even_if_the_index_is_complete():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("version", "reached"), [(PROTOCOL_VERSION, 1), (3, 3)])
-async def test_all_partitions_get_each_range_while_a_node_has_an_older_version(
-    autojump_clock, version, reached
-):
+async def test_only_the_partition_that_changes_gets_a_range(autojump_clock):
     async with running(partitions=3) as cluster:
         await create_indexed(cluster)
-        node(cluster, "n1").system._peers._versions["n3"] = version
         await fill(cluster, names(30)[:1])
         assert len(await entries(cluster)) == 1
-        assert sum(map(bool, positions(cluster, record(cluster).partitions[0]))) == reached
+        assert sum(map(bool, positions(cluster, record(cluster).partitions[0]))) == 1
 
 
 @pytest.mark.slow

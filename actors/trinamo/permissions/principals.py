@@ -13,9 +13,8 @@ from trinamo.permissions.conditions import texts_of
 from trinamo.permissions.errors import BadPolicy, Undecided
 from trinamo.permissions.policies import Policy, read_policy
 
-MEMBERS: Final = ("policy", "boundary", "context", "principal", "account")
+MEMBERS: Final = ("policy", "boundary", "context", "principal", "account", "alias")
 SIZE_MAX: Final = 80 * 1024  # IAM: a role has 10 KB of its own policies, and ten managed ones of 6 KB
-_ALIAS: Final = "trinamo:alias:"
 _SESSION: Final = "trinamo"
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _NAME: Final = re.compile(
@@ -104,19 +103,9 @@ def read_principal(tree: Mapping[str, Any], account: str) -> Principal:
     context = _read_context(tree.get("context", {}))
     for each in filter(None, (policy, boundary)):
         _check_known(each, context)
-    return Principal(*_identity(tree, account), policy, boundary, context, _alias_in(tree.get("policy")))
-
-
-def alias_document(alias: str) -> dict[str, Any]:
-    """Return an empty policy that gives its role an alias. Older servers ignore it, but would reject a new member."""
-    return {"Id": _ALIAS + alias, "Statement": []}
-
-
-def _alias_in(documents: Any) -> str | None:
-    match documents:
-        case [*_, {"Id": str(name)}] if name.startswith(_ALIAS):
-            return name.removeprefix(_ALIAS)
-    return None
+    if not isinstance(alias := tree.get("alias"), str | None):
+        raise BadPolicy(f"an alias must be the name of a role, not {alias!r}")
+    return Principal(*_identity(tree, account), policy, boundary, context, alias)
 
 
 def _identity(tree: Mapping[str, Any], default: str) -> tuple[str, str]:

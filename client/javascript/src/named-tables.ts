@@ -39,8 +39,8 @@ export class NamedTables {
   /** Call this before each reset that ends a test, and before the sandbox is deleted. */
   async check(ending: "test" | "file"): Promise<void> {
     if (!this.#unmet.size) return;
-    const known = await this.sandbox.send<Known>("GET", "/tables").catch(() => undefined); // an older server lacks it
-    if (!known?.complete) return this.#unmet.clear();
+    const known = await this.sandbox.send<Known>("GET", "/tables");
+    if (!known.complete) return this.#unmet.clear();
     for (const [use, hadTable] of this.#unmet) {
       const name = /:table\/([^/]+)/.exec(use.table)?.[1] ?? use.table;
       const hasTable = hadTable || known.tables.includes(name);

@@ -5,6 +5,7 @@ import { uptime } from "node:os";
 import timers from "node:timers/promises";
 import { control } from "./server/control.js";
 import { setVariables } from "./server/start.js";
+import { checkVersion } from "./server/version.js";
 
 export const KEY_PREFIX = "TRINAMOBOX";
 
@@ -40,23 +41,27 @@ export class Sandbox {
 
   constructor(
     private readonly server: URL,
-    private readonly options: { name: string; region: string; triggers?: boolean },
+    private readonly options: { name: string; region: string; triggers: boolean },
   ) {}
 
   /** Whether the server's own triggers get the changes in this sandbox. */
   get copiesTriggers(): boolean {
-    return !!this.options.triggers;
+    return this.options.triggers;
   }
 
   /** Creates the sandbox on first use. A file whose tests are all skipped runs no hooks, and could not delete it. */
   open(): Promise<Keys> {
-    const body = { ...this.options, advice: false }; // `trinamo run --advice` has its own adviser
-    this.#opening ??= this.#control<Keys>("POST", "sandboxes", body).then((keys) => {
-      setVariables({ AWS_ACCESS_KEY_ID: keys.AccessKeyId, AWS_SECRET_ACCESS_KEY: keys.SecretAccessKey });
-      this.keys = keys;
-      return keys;
-    });
+    this.#opening ??= this.#create();
     return this.#opening;
+  }
+
+  async #create(): Promise<Keys> {
+    await checkVersion(this.server, this.#control("GET", "version"));
+    const body = { ...this.options, advice: false }; // `trinamo run --advice` has its own adviser
+    const keys = await this.#control<Keys>("POST", "sandboxes", body);
+    setVariables({ AWS_ACCESS_KEY_ID: keys.AccessKeyId, AWS_SECRET_ACCESS_KEY: keys.SecretAccessKey });
+    this.keys = keys;
+    return keys;
   }
 
   /** Makes checkpoints wait for a request outside the tests. Libraries create tables at import, and nothing awaits that. */

@@ -24,8 +24,8 @@ export class TableHint {
     );
     const name = thrown.some((each) => each?.name === "ResourceNotFoundException") ? this.#missing() : undefined;
     if (!lacksName && !name) return;
-    const known = await this.sandbox.send<Known>("GET", "/tables").catch(() => undefined); // an older server lacks it
-    if (!known?.complete || (name && known.tables.includes(name))) return;
+    const known = await this.sandbox.send<Known>("GET", "/tables");
+    if (!known.complete || (name && known.tables.includes(name))) return;
     this.#isGiven = true;
     const cause = name ? `the table ${name} does not exist` : "a request has no TableName";
     const sentences = [`${subject} failed, because ${cause}`, listed(known.tables), this.#remedy(known.tables)];

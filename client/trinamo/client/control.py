@@ -1,9 +1,11 @@
 """Blocking requests to a running cluster's control API, `/_trinamo/`. Commands and `dynamodb_endpoint` send them."""
 
 import json
+from contextlib import suppress
 from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
+from trinamo.base.release import mismatch
 from trinamo.client.aws.credentials import DiscoveredCredentials, plain_keys
 from trinamo.client.aws.destination import DEFAULT_REGION, at_url
 from trinamo.client.network.blocking import Blocking, run
@@ -62,6 +64,16 @@ class ControlClient:
         if response.status >= 300:
             raise ControlRefused(str(result["error"])) if "error" in result else self._foreign(response, path)
         return result
+
+    def mismatch(self, own: str) -> str | None:
+        """Return one line if the server has another release than this program, `own`."""
+        path = "/_trinamo/version"
+        response = self.send("GET", path, {}, b"", None, DEFAULT_REGION)
+        with suppress(ControlRefused):  # any other request reports that this is no cluster
+            result = self.read(response, path)
+            if "version" in result or result.get("error") == f"there is no {path}":
+                return mismatch(f"the server at {self._url}", result.get("version"), own)
+        return None
 
     def send(
         self,

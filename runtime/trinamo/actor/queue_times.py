@@ -2,8 +2,6 @@
 
 A timeout means that the outcome is unknown. But the owner of a queue knows that its requests have had no effect. So it moves
 their deadlines while they wait, and rejects them itself if they wait too long.
-
-A node of 0.13.0 or earlier knows no extensions. Its write is rejected after 1.5 seconds, and its router repeats the write.
 """
 
 from collections.abc import Callable, Iterable

@@ -93,18 +93,11 @@ class StorageDamaged(StorageError):
 
 
 class StorageFull(OperatingError):
-    """The disk or the memory is almost full, so new data is refused. The request had no effect.
+    """The disk or the memory is almost full, so new data is refused. The request had no effect."""
 
-    Only the text tells the two apart, because nodes of an earlier version would not know another class.
-    """
 
-    @classmethod
-    def of_memory(cls, node: str, detail: str) -> "StorageFull":
-        return cls(f"the memory of {node} is almost full ({detail})")
-
-    @property
-    def is_memory(self) -> bool:
-        return str(self).startswith("the memory ")
+class MemoryFull(StorageFull):
+    """It is the memory, in which the portable engine keeps its rows."""
 
 
 class WorkIsOver(OperatingError):

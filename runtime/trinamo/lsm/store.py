@@ -22,6 +22,7 @@ import trio
 from trinamo.base import (
     Index,
     KeyspaceId,
+    MemoryFull,
     NodeId,
     PartitionId,
     StorageDamaged,
@@ -183,7 +184,7 @@ class Store:
     def shortage(self, node: NodeId) -> StorageFull:
         """Return the error that says why the store of this node is `almost_full`."""
         if self._portable is not None and self._portable.lacks_memory():
-            return StorageFull.of_memory(node, ROW_MEMORY.describe())
+            return MemoryFull(f"the memory of {node} is almost full ({ROW_MEMORY.describe()})")
         return StorageFull(f"the disk of {node} is almost full")
 
     def has_room_to_reopen(self) -> bool:

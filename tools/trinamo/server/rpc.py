@@ -27,6 +27,7 @@ from trinamo.actor import Actor, ActorSystem, Envelope, Request, keep_running
 from trinamo.actor.forwarding import on_behalf_of
 from trinamo.base import LinkDown, NodeId, OperatingError, OutcomeUnknown, Stopped, WireError
 from trinamo.base.log import Logger
+from trinamo.base.release import RELEASE
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.wire import Message, decode_payload
 from trinamo.world import World
@@ -81,8 +82,8 @@ class Heartbeat(Message):
     """Sent to every process all the time, so that a process that has failed is noticed."""
 
     WIRE = "process.heartbeat"
-    wants_answer: bool = False
-    """False before version 0.15, which answers no heartbeats either."""
+    wants_answer: bool = True
+    """A node of 0.18 answers only if this is set."""
 
 
 @attrs.frozen
@@ -101,7 +102,9 @@ class Processes:
         self._system = ActorSystem(world, (), _LINKS, expires=True)
         self._system.inline(Heartbeat, self._on_heartbeat)
         self._system.inline(HeartbeatAnswer, self._on_heartbeat_answer)
+        self._system.subscribe_other_protocols(self._on_other_protocol)
         self._nodes: tuple[NodeId, ...] = (world.node,)
+        self._refused: set[NodeId] = set()
 
     def __repr__(self) -> str:
         return f"<Processes of {self._world.node} others={','.join(self.others)}>"
@@ -238,15 +241,22 @@ class Processes:
             now = clock.monotonic()
             self._system.fail_overdue(now)
             for node in self.others:
-                self._system.tell(node, _ACTOR, Heartbeat(wants_answer=True))
+                self._system.tell(node, _ACTOR, Heartbeat())
             await clock.sleep_until(now + HEARTBEAT_S)
 
-    def _on_heartbeat(self, _name: object, sender: NodeId, heartbeat: Heartbeat) -> None:
+    def _on_heartbeat(self, _name: object, sender: NodeId, _heartbeat: Heartbeat) -> None:
         detector, now = self._system.detector, self._world.clock.monotonic()
         detector.tick(now)  # otherwise a process that has returned would be passed over until the next tick
-        if heartbeat.wants_answer:
-            detector.on_heartbeat(sender, now)
-            self._system.tell(sender, _ACTOR, HeartbeatAnswer())
+        detector.on_heartbeat(sender, now)
+        self._system.tell(sender, _ACTOR, HeartbeatAnswer())
+
+    def _on_other_protocol(self, node: NodeId) -> None:
+        if node in self._nodes and node not in self._refused:  # it connects again and again
+            self._refused.add(node)
+            _log.error(
+                f"{node} has a release of Trinamo that cannot work with {RELEASE}:"
+                " stop all nodes, and start them with the same release"
+            )
 
     def _on_heartbeat_answer(self, _name: object, sender: NodeId, _answer: HeartbeatAnswer) -> None:
         self._system.detector.on_heartbeat_answer(sender)

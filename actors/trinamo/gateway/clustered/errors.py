@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Iterator
 from typing import TypeVar
 
-from trinamo.base import OperatingError, StorageFull, WorkIsOver, WrongEpoch
+from trinamo.base import MemoryFull, OperatingError, StorageFull, WorkIsOver, WrongEpoch
 from trinamo.cluster import CatalogView, Unroutable
 from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import (
@@ -35,7 +35,7 @@ def api_error(error: OperatingError, view: CatalogView | None = None) -> ApiErro
             return resource_not_found()
         case StorageFull():
             remarks = () if view is None else _describe_held_space(view)
-            return memory_full(*remarks) if error.is_memory else storage_full(*remarks)
+            return memory_full(*remarks) if isinstance(error, MemoryFull) else storage_full(*remarks)
         case Unroutable():
             return service_unavailable()
         case _:

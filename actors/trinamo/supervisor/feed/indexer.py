@@ -11,8 +11,6 @@ position of the index, and derives changes of index entries. It sends them to th
    except among backfill records: an entry has a hundred of them.
 5. A worker that has just caught up collects the next changes (`collecting.py`), unless a read waits for them or they are
    many. Each range costs a log entry of the index, so a range for each write would triple the cost of writes.
-6. An older version takes the position from the partitions of the index. So while a node may have that version, every
-   partition gets every range.
 """
 
 from collections import defaultdict
@@ -47,7 +45,6 @@ CHANGES_AT_ONCE: Final = 400
 """For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
 BUSY_S: Final = 0.05
 """The pause after a partition of the index has refused changes, because a split copies it too slowly."""
-SKIPPING_VERSION: Final = 4  # of the protocol, from which on workers leave out the partitions without changes
 
 
 class Indexer(FeedWorkers):
@@ -193,9 +190,6 @@ class IndexWorker(FeedWorker):
         derived: Deliveries = defaultdict(Delivery)
         for _ in target.deriving.derive(changes.changes, derived):
             await trio.lowlevel.checkpoint()
-        if not self.context.system.peers_speak(SKIPPING_VERSION):
-            for number in range(len(routes)):
-                derived[number].last = changes.up_to
         refused: list[int] = []
 
         async def send(number: int) -> None:

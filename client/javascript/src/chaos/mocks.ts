@@ -60,7 +60,6 @@ export class Mocks {
   #isInMock = false;
   /** Counts the commands that the code has built. */
   #commands = 0;
-  #hasReported = false;
 
   constructor(private readonly file: TestFile) {}
 
@@ -114,13 +113,6 @@ export class Mocks {
         process.stderr.write(`${error.message}; the mocked requests of "${test}" were not reported\n`),
       );
     }
-  }
-
-  /** Tells the server that this adapter reports its mocks, so that it does not guess them. An older server rejects that. */
-  async announce(): Promise<void> {
-    if (this.file.repeater || this.#hasReported) return;
-    this.#hasReported = true;
-    await control(this.file.server, "POST", "chaos/mocks", { test: "", requests: [] }).catch(() => {});
   }
 
   /** A spy on a method lets the SDK build a command, which then shows the request. */

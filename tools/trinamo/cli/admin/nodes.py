@@ -41,7 +41,7 @@ def nodes(context: click.Context, as_json: bool, url: str, token: str | None) ->
             node["state"],
             str(node["replicas"]),
             str(node["leads"]),
-            node.get("storage_engine") or "",  # an earlier server does not report it
+            node["storage_engine"] or "",
             *([node["address"]] if by_hand else ()),
         )
         for node in listed

@@ -2,16 +2,20 @@
 
 import math
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 from click.core import ParameterSource
 
 from trinamo.cli.common.configured import check_endpoint
+from trinamo.cli.common.output import warn
 from trinamo.cli.common.target import endpoint_option
 
 SECONDS_MAX: Final = 30.0
+_VERSION_MAX_S: Final = 2.0
 _CHECKED: Final = "trinamo.endpoint_checked"
+_COMPARED: Final = "trinamo.release_compared"
 
 Command = Callable[..., Any]
 
@@ -62,11 +66,28 @@ def control_request(
 
     check_cluster(url, writes=method != "GET" and name != "snapshot")
     try:
-        return ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
+        answer = ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
     except (ControlRefused, ConnectionError, NoCredentials) as error:
+        if str(error).startswith("there is no /_trinamo/"):
+            _warn_of_other_release(url)
         from trinamo.cli.common.service import START_A_SERVER, is_not_listening
 
         if is_not_listening(error):
             raise click.ClickException(f"no cluster responds at {url}: {START_A_SERVER}") from None
         is_late = late and isinstance(error.__cause__, TimedOut)
         raise click.ClickException(late if is_late else str(error)) from None
+    _warn_of_other_release(url)
+    return answer
+
+
+def _warn_of_other_release(url: str) -> None:
+    """Warn once in a command. It goes on, because a rolling upgrade needs commands for the nodes of both releases."""
+    from trinamo.client.control import ControlClient
+
+    context = click.get_current_context(silent=True)
+    if context is None or context.meta.get(_COMPARED):
+        return
+    context.meta[_COMPARED] = True
+    with suppress(ConnectionError):  # the command may have stopped that node
+        if problem := ControlClient(url, _VERSION_MAX_S).mismatch("this command"):
+            warn(problem)

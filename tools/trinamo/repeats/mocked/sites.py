@@ -37,11 +37,6 @@ class MockedSites:
         """Each site has the reason why chaos cannot examine it, if there is one."""
 
     @property
-    def has_reports(self) -> bool:
-        """Whether an adapter reports its mocks. Those of version 0.5 do not."""
-        return bool(self._by_test)
-
-    @property
     def has_sites(self) -> bool:
         return any(self._by_test.values())
 

@@ -48,10 +48,7 @@ class NodeReport:
     def to_tree(self) -> dict[str, Any]:
         """Return the report as a tree for `trinamo.server.rpc`."""
         replicas = {partition: attrs.astuple(replica) for partition, replica in self.replicas.items()}
-        tree = attrs.asdict(self, recurse=False) | {"replicas": replicas}
-        if not self.is_portable:
-            del tree["is_portable"]  # nodes of an earlier version reject the field
-        return tree
+        return attrs.asdict(self, recurse=False) | {"replicas": replicas}
 
     @classmethod
     def from_tree(cls, tree: dict[str, Any]) -> "NodeReport":

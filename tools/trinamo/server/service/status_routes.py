@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
 from trinamo.base import NodeId, OperatingError
+from trinamo.base.release import RELEASE
 from trinamo.gateway.control_routes import (
     ControlRequest,
     Route,
@@ -54,6 +55,9 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
     async def health(_: ControlRequest) -> Tree:
         return await HealthCheck(cluster, read_others).run()
 
+    async def version(_: ControlRequest) -> Tree:
+        return {"version": RELEASE}
+
     async def status(request: ControlRequest) -> Tree:
         shown = await describe(request.confined_to, request.account)
         return shown | {"runs": await show_runs(request.confined_to)}
@@ -72,6 +76,7 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
             respond=health_response,
             summary="Reports whether every partition accepts writes through this node. If not, it is a 503 with the `problems`.",
         ),
+        Route("GET", "version", version, Scope.PUBLIC, summary="Returns the `version` of Trinamo."),
         Route(
             "GET",
             "cluster",

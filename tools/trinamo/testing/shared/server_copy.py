@@ -16,6 +16,7 @@ class ServerCopy:
     def tables(self) -> list[InitialTable]:
         """Return the server's initial tables, with their items. Raises `WrongOptions`."""
         try:
+            self._server._check_release()
             return [table_of_tree(each) for each in self._server.control("GET", "initial-tables")["tables"]]
         except (ConnectionError, ControlRefused, ValueError) as error:
             raise WrongOptions(f"dynamodb_endpoint: {error}") from None

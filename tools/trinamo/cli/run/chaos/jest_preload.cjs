@@ -13,7 +13,7 @@ vm.createContext = function (...args) {
   if (jest) {
     isInstalled = true;
     const hooks = findHooks([process.cwd(), dirname(jest)]);
-    if (hooks && existsSync(hooks)) require(hooks).installEarlyHooks(); // an older package lacks the file
+    if (hooks && existsSync(hooks)) require(hooks).installEarlyHooks(); // a package of another version gets its line later
   }
   return createContext.apply(this, args);
 };
