@@ -14,7 +14,16 @@ from trinamo.actor import Envelope, Request
 from trinamo.actor.failure_detector import SILENCE_MAX_S
 from trinamo.actor.peers import BUFFERED_MESSAGES_MAX, PROTOCOL_VERSION
 from trinamo.actor.replay_window import WINDOW, ReplayWindow
-from trinamo.base import LinkDown, NodeId, NotLeader, OutcomeUnknown, ProposalDropped, WireError, WrongEpoch
+from trinamo.base import (
+    LinkDown,
+    MemoryFull,
+    NodeId,
+    NotLeader,
+    OutcomeUnknown,
+    ProposalDropped,
+    WireError,
+    WrongEpoch,
+)
 from trinamo.wire import FRAME_SIZE_MAX, encode_frame, to_wire
 from trinamo.world import Channel, MemoryHub
 
@@ -45,7 +54,7 @@ async def test_asks_are_answered_and_tells_arrive_in_order(autojump_clock: MockC
 
 
 @pytest.mark.parametrize(
-    "error", [NotLeader(N1), NotLeader(), ProposalDropped("too many"), WrongEpoch("old")]
+    "error", [NotLeader(N1), NotLeader(), ProposalDropped("too many"), WrongEpoch("old"), MemoryFull("n2")]
 )
 async def test_an_error_arrives_unchanged(
     autojump_clock: MockClock, error: NotLeader | ProposalDropped | WrongEpoch

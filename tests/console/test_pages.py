@@ -56,7 +56,7 @@ async def test_every_file_that_the_page_names_is_served() -> None:
 
 async def test_the_console_offers_the_verbs_that_have_a_label() -> None:
     module = (await get("/console/verbs.js")).body.decode()
-    assert '"small_pages":["End pages early","items"]' in module
+    assert '"short_pages":["End pages early","items"]' in module
     assert '"delay":["Delay requests","ms"]' in module
     assert "crash" not in module
 

@@ -5,7 +5,7 @@ import pytest
 from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import run
 from trinamo.faults.behaviors import RequestBehavior
-from trinamo.faults.verbs import EVENT_NAMES, read_verb
+from trinamo.faults.verbs import ALIASES, read_verb
 from trinamo.findings.names import event_names
 from trinamo.testing import InvalidFault, cluster_in_thread
 
@@ -29,13 +29,24 @@ def test_both_names_give_the_same_fault(alias, name, fields, implied):
 @pytest.mark.slow
 def test_an_error_has_the_name_that_was_written(capsys):
     with cluster_in_thread(nodes=1, shared=True) as cluster:
-        for name in (*EVENT_NAMES, *EVENT_NAMES.values()):
+        for name in (*ALIASES, *ALIASES.values()):
             field, value = ("lag_ms", 5) if name.endswith("_lag") else ("count", -1)
             with pytest.raises(InvalidFault, match=rf"\b{name} "):
                 getattr(cluster.faults, name)(**{field: value})
             words = f"fault {name} --{field}={value} --endpoint={cluster.url}".replace("_", "-").split()
             assert run(words) != 0
             assert f" {name} " in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_an_active_fault_has_its_documented_name():
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.faults.lost_answer()
+        cluster.faults.fail_after()
+        cluster.faults.small_pages(items=1)
+        cluster.faults.conflict()
+        listed = [each["verb"] for each in cluster.faults.show()]
+    assert listed == ["lost_answer", "lost_answer", "short_pages", "transaction_conflict"]
 
 
 def test_every_behavior_has_a_rule():

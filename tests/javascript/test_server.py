@@ -8,8 +8,11 @@ import time
 
 import pytest
 
+import other_release
+from dynamodb.support.server import serving
 from javascript.workspace import SECONDS_MAX, script
 from toolchains import needs
+from trinamo.base.release import RELEASE
 
 pytestmark = [pytest.mark.slow, needs("node")]
 
@@ -48,6 +51,15 @@ def test_all_workers_share_one_server_that_ends_with_the_runner(project, command
     assert "trinamo:" not in project.run(*command, "short", "--maxWorkers=2")
     (server,) = project.servers()
     wait_until(lambda: has_ended(server) and not any(project.temporary.glob("trinamo-*")))
+
+
+@pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)])
+def test_a_server_of_another_release_is_refused(project, tmp_path, command):
+    with serving(prefix=other_release.prefix(tmp_path)) as server:
+        output = project.run(*command, "short-1", status=1, TRINAMO_URL=server.url)
+        assert server.view("sandboxes") == {"sandboxes": []}
+    assert f"trinamo: the server at {server.url} has Trinamo " in output
+    assert f", but the npm package has {RELEASE}: install the same version for both" in output
 
 
 def test_the_server_ends_if_the_runner_is_killed(project):

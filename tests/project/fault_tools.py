@@ -3,7 +3,7 @@
 from project.sources import ROOT
 from trinamo.chaos.rules import KINDS
 from trinamo.faults.behaviors import RequestBehavior
-from trinamo.faults.verbs import EVENT_NAMES, NETWORK_DELAY, VERBS
+from trinamo.faults.verbs import NETWORK_DELAY, VERBS
 from trinamo.findings.names import event_names
 from trinamo.testing.simulation.options import _PARTS
 from trinamo.testing.simulation.plans import FaultKind
@@ -97,4 +97,4 @@ def tools_with(fault: str) -> list[str]:
 
 def _injected() -> dict[str, str]:
     verbs = [verb for verb in VERBS.values() if verb.name != NETWORK_DELAY]
-    return {EVENT_NAMES.get(verb.name, verb.name): verb.summary for verb in verbs}
+    return {verb.name: verb.summary for verb in verbs}

@@ -222,7 +222,9 @@ def _routes() -> Iterator[str]:
     """Yield the control requests and the verbs of faults."""
     for route in control_routes():
         yield f"{route.method} /_trinamo/{route.path}"
-    for name, verb in importlib.import_module("trinamo.faults.verbs").VERBS.items():
+    verbs = importlib.import_module("trinamo.faults.verbs")
+    yield from (f"fault {alias}" for alias in verbs.ALIASES)
+    for name, verb in verbs.VERBS.items():
         yield f"fault {name}"
         yield from (f"fault {name} takes {field}" for field in verb.fields)
 

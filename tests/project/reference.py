@@ -23,7 +23,7 @@ from trinamo.advice.findings import Rule
 from trinamo.chaos.remedies.choice import CASES
 from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import trinamo
-from trinamo.faults.verbs import EVENT_NAMES, KNOWN, NETWORK_DELAY, VERBS
+from trinamo.faults.verbs import ALIASES, KNOWN, NETWORK_DELAY, VERBS
 from trinamo.findings.names import event_names
 from trinamo.testing.plugin import pytest_addoption
 
@@ -185,11 +185,8 @@ def simulated_faults() -> Iterator[str]:
 def fault_fields() -> Iterator[str]:
     rows = []
     for verb in VERBS.values():
-        name = (
-            f"`{EVENT_NAMES[verb.name]}` (alias `{verb.name}`)"
-            if verb.name in EVENT_NAMES
-            else f"`{verb.name}`"
-        )
+        aliases = (f" (alias `{alias}`)" for alias, name in ALIASES.items() if name == verb.name)
+        name = f"`{verb.name}`{''.join(aliases)}"
         if verb.name == NETWORK_DELAY:
             name = "`delay` between nodes (in Python, delay_frames)"
         required = names(verb.needs) or " or ".join(f"`{each}`" for each in verb.one_of)

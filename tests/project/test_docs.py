@@ -16,7 +16,7 @@ from project import reference
 from project.public_surface import control_routes
 from project.test_readme import BLOCK, blocks
 from testing.fresh_project import pytest_run
-from trinamo.faults.verbs import EVENT_NAMES, KNOWN
+from trinamo.faults.verbs import ALIASES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
@@ -271,7 +271,7 @@ def test_every_route_is_described() -> None:
 def test_every_fault_is_described() -> None:
     table = (DOCS / "reference/faults.md").read_text().split("| Fault | Kind |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
-    assert described == {*KNOWN, *EVENT_NAMES.values()}
+    assert described == {*KNOWN, *ALIASES}
 
 
 def test_every_column_of_a_table_has_a_name() -> None:

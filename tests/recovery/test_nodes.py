@@ -12,7 +12,7 @@ import pytest
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
-from dynamodb.support.clients import connect
+from dynamodb.support.clients import connect, create_table
 from dynamodb.support.server import wait_until
 from recovery.accounts import Worker
 from recovery.cluster_view import alive, stragglers
@@ -153,3 +153,14 @@ def test_a_rolling_restart_is_invisible_to_boto3_with_its_legacy_retries(machine
         for thread in threads:
             thread.join(RETURN_SECONDS_MAX)
         assert [user.error for user in users] == [None, None, None]
+
+
+def test_a_node_rejects_a_token_that_is_reused_with_other_options(tmp_path):
+    with Machines(tmp_path, ca=None).running("n1") as node:
+        client = connect(node.url)
+        create_table(client, "tokens", sort=None)
+        put = {"Put": {"TableName": "tokens", "Item": {"pk": {"S": "a"}}}}
+        request = {"TransactItems": [put], "ClientRequestToken": "once"}
+        client.transact_write_items(**request, ReturnItemCollectionMetrics="SIZE")
+        with pytest.raises(client.exceptions.IdempotentParameterMismatchException):
+            client.transact_write_items(**request, ReturnItemCollectionMetrics="NONE")

@@ -79,11 +79,9 @@ async def test_each_item_is_in_the_table_or_named(seeds, tmp_path, autojump_cloc
     assert outcomes == {True, False}
 
 
-def test_a_delete_beside_a_put_is_named_and_the_put_is_read(tmp_path):
+def test_a_delete_beside_a_put_is_an_error(tmp_path):
     item = {"isbn": {"S": "1"}}
     write = {"PutRequest": {"Item": item}, "DeleteRequest": {"Key": {"isbn": {"S": "2"}}}}
     files = {"table.json": {"TableName": "books", **KEYED}, "writes.json": {"books": [write]}}
-    initial = Project(tmp_path, files).read(".")
-    assert [list(table.items) for table in initial.tables] == [[item]]
-    [note] = initial.notes
-    assert re.match(r"writes\.json:\d+: .*DeleteRequest.* left out", note)
+    with pytest.raises(ValueError, match=r"writes\.json:\d+: .*remove the DeleteRequest"):
+        Project(tmp_path, files).read(".")

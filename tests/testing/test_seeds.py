@@ -78,6 +78,14 @@ def test_a_seed_that_is_not_loaded_is_named(cluster, capsys, is_server):
     assert "table teas already exists, so the items of a.json were not loaded" in capsys.readouterr().err
 
 
+def test_declared_items_that_are_not_loaded_are_named(cluster, capsys):
+    Path("puts.json").write_text(json.dumps({"teas": [{"PutRequest": {"Item": ASSAM}}]}))
+    cluster.load("stack.yaml", "puts.json")
+    assert capsys.readouterr().err == ""
+    cluster.load("stack.yaml", "puts.json")
+    assert "table teas already exists, so the items of puts.json were not loaded" in capsys.readouterr().err
+
+
 def test_a_rejected_item_names_its_seed(cluster):
     index = {"IndexName": "by-farm", "Projection": {"ProjectionType": "ALL"}}
     table = {

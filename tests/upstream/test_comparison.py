@@ -94,7 +94,7 @@ async def test_the_pages_of_a_select_by_keys_are_compared_as_a_whole(engine, tmp
         await fill_events(cluster)
         await read_all(cluster, "ExecuteStatement", select)
         assert paths(cluster) == []
-        assert "partial_reads" not in await routes_of(cluster._cluster).perform("GET", "differences", {})
+        assert (await routes_of(cluster._cluster).perform("GET", "differences", {}))["partial_reads"] == 0
 
 
 @pytest.mark.slow
@@ -105,7 +105,7 @@ async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(e
         await read_all(cluster, "Scan", scan)
         await cluster.request("Scan", {"TableName": "events"})
         await cluster.request("Query", QUERY | {"Limit": 3})
-        assert "partial_reads" not in await routes_of(cluster._cluster).perform("GET", "differences", {})
+        assert (await routes_of(cluster._cluster).perform("GET", "differences", {}))["partial_reads"] == 0
         await cluster.request("Scan", scan)
         await read_all(cluster, "Scan", scan | {"Segment": 0, "TotalSegments": 1})
         assert "not checked for missing items: 2, " in "\n".join(await cluster._cluster.engine.finish())

@@ -34,6 +34,6 @@ def miss_of_filter(shown: Mapping[str, Any]) -> str | None:
 def miss_of(fault: Fault) -> str | None:
     """Like `miss_of_filter`, but also describe a fault of reads whose `count` ended too early."""
     has_spared_reads = fault.fields.get("count") == fault.fired < fault.matched
-    if fault.name in ("stale_reads", "small_pages") and has_spared_reads and not has_changed_read(fault):
+    if fault.name in ("stale_reads", "short_pages") and has_spared_reads and not has_changed_read(fault):
         return "spent its count on reads that it did not change"
     return miss_of_filter(fault.show())

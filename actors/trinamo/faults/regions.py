@@ -83,7 +83,7 @@ class RegionFaults:
         lags = [
             fault
             for fault in self._active
-            if fault.name == "replication_lag"
+            if fault.name == "replica_lag"
             and all(
                 field not in fault.fields or fault.fields[field] in values for field, values in named.items()
             )

@@ -7,7 +7,7 @@ from trinamo.access.accesses import Access
 from trinamo.faults.fault import Fault, Rng
 from trinamo.faults.fields import InvalidFault
 from trinamo.faults.selection import selects_request
-from trinamo.faults.verbs import VERBS, Kind, Verb
+from trinamo.faults.verbs import ALIASES, VERBS, Kind, Verb
 
 FAULTS_MAX: Final = 1_000
 
@@ -58,7 +58,8 @@ class Faults:
         """Have the same faults as another process. Those that are here already keep their counts."""
         faults: dict[str, Fault] = {}
         for number, verb, fields, seconds in exported:
-            fault = self._faults.get(f"f{number}") or self._make(number, VERBS[verb], fields, seconds)
+            known = VERBS[ALIASES.get(verb, verb)]  # a node of 0.18 sends the alias
+            fault = self._faults.get(f"f{number}") or self._make(number, known, fields, seconds)
             faults[fault.id] = fault
         self._faults = faults
         self._update()

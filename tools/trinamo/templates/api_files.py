@@ -247,9 +247,9 @@ def read_batch_write(reading: Reading, source: Source, tree: Request) -> None:
         for number, write in enumerate(writes):
             if "PutRequest" not in members(write, source.at(table, number)):
                 raise ValueError(f"{source.at(table, number)}: this is not a PutRequest")
-            if write.get("DeleteRequest"):
-                reading.note(
-                    f"{source.at(table, number)}: a DeleteRequest is beside the PutRequest; it is left out"
+            if write.get("DeleteRequest") is not None:
+                raise ValueError(
+                    f"{source.at(table, number)}: a write cannot have both a PutRequest and a DeleteRequest; remove the DeleteRequest"
                 )
             rows.append(write["PutRequest"].get("Item"))
         add_items(reading, source.at(table), table, rows)

@@ -13,7 +13,7 @@ import { presentPlace, session } from "./session.js";
 import { inline } from "./values.js";
 
 const REFRESH = 1000;
-const VERBS = ["replication_lag", "partition_regions", "region_outage"];
+const VERBS = ["replica_lag", "partition_regions", "region_outage"];
 const SHARED = "With --shared, all Regions use the same tables, so there is no lag and no write is lost.";
 const NONE_LOST = "None. To lose a write, cut off a Region, change the same item in that Region and in another, and then reconnect.";
 
@@ -134,7 +134,7 @@ class RegionsPage {
     ];
     const save = (submit) => {
       const [from, to] = [given.from || undefined, given.to || undefined];
-      const fault = { verb: "replication_lag", table: name, from, to, lag_ms: readNumber("Milliseconds", given.lag) };
+      const fault = { verb: "replica_lag", table: name, from, to, lag_ms: readNumber("Milliseconds", given.lag) };
       return submit({ requests: [INJECT] }, (writer) => this.inject(writer, fault));
     };
     openForm(`Add replication lag to ${name}`, { target: { place: this.place, isEverywhere: true }, fields, verb: "Start", save });

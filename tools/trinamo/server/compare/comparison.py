@@ -171,7 +171,7 @@ class Comparison:
             await self._stay_aside(request, answer, reason)
             raise _Skipped(reason)
         if answer is None or (isinstance(answer, ApiError) and answer.status >= 500):
-            if fired & {"fail_after", "drop_reply"} and not fired & {"throttle", "unprocessed"}:
+            if fired & {"lost_answer", "drop_reply"} and not fired & {"throttle", "unprocessed"}:
                 await self._catch_up(request, request.parameters)
             else:
                 self._mirror.set_aside(request.changed, "the outcome of a local write is unknown")

@@ -103,7 +103,7 @@ class Differences:
             "other": self.target,
             "compared": self.compared,
             "not_compared": dict(self.not_compared),
-            **({"partial_reads": self.partial_reads} if self.partial_reads else {}),
+            "partial_reads": self.partial_reads,
             "not_listed": self._dropped,
         }
 
@@ -144,7 +144,7 @@ def report(shown: Sequence[Tree], file: Tree | None, directory: Path) -> list[st
         + (f"{count:,} differ" if count else "no difference")
     ]
     lines += (f"not compared: {number:,}, {reason}" for reason, number in skipped.most_common())
-    if partial := sum(part.get("partial_reads", 0) for part in shown):
+    if partial := sum(part["partial_reads"] for part in shown):
         lines.append(
             f"not checked for missing items: {partial:,}, a read had segments, unread pages or writes between its pages"
         )

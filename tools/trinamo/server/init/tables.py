@@ -77,8 +77,6 @@ class InitialTable:
     creation: Request
     updates: Sequence[tuple[str, Request]]
     items: Sequence[Request] = ()
-    has_item_files: bool = attrs.field(default=False, kw_only=True, eq=False)
-    """Whether some items come from `TABLE.csv` or `TABLE=FILE`."""
     adds_items: bool = attrs.field(default=False, kw_only=True)
     """Whether the items are a test's own seeds, which an existing table also gets."""
     seed_files: tuple[str, ...] = attrs.field(default=(), kw_only=True, eq=False)

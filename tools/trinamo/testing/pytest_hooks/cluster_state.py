@@ -8,7 +8,6 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
-from trinamo.faults.verbs import EVENT_NAMES
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.testing.clusters.running import RunningCluster
 from trinamo.testing.clusters.sandboxed import SandboxedCluster
@@ -58,7 +57,7 @@ def _of_server(cluster: RunningCluster) -> set[Setting]:
 
 
 def _fault(verb: str) -> Setting:
-    return Setting("cluster.faults", f"the fault {EVENT_NAMES.get(verb, verb)}")
+    return Setting("cluster.faults", f"the fault {verb}")
 
 
 def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Setting]:

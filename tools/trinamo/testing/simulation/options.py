@@ -5,7 +5,7 @@ import math
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from trinamo.faults.verbs import EVENT_NAMES
+from trinamo.faults.verbs import ALIASES
 from trinamo.testing.shared.options import Options
 from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind
 from trinamo.testing.simulation.verdicts.expected import ExpectedErrors, read_expected
@@ -102,7 +102,7 @@ def _read_kinds(faults: Any, nodes: int) -> tuple[FaultKind, ...]:
         return tuple(each for each in kinds if nodes > 1 or each not in NODE_KINDS)
     if isinstance(faults, str | Mapping) or not isinstance(faults, Iterable):
         raise ValueError(f'faults of simulate must be a list such as ["hold", "kill"], not {faults!r}')
-    names = [EVENT_NAMES.get(str(each), each) for each in faults]
+    names = [ALIASES.get(str(each), each) for each in faults]
     known = [str(each) for each in FaultKind]
     for name in names:
         if whole := _PARTS.get(str(name)):

@@ -176,7 +176,7 @@ class Regions(Workload):
         """Let the last writes of a Region that will leave reach only some of the others."""
         context = self.context
         lag = {
-            "verb": "replication_lag",
+            "verb": "replica_lag",
             "from": region,
             "to": context.rng.choice(REGIONS[:2]),
             "lag_ms": 60_000,
@@ -194,7 +194,7 @@ class Regions(Workload):
             while True:
                 one, other = rng.sample(self._used if len(self._used) > 1 else REGIONS, 2)
                 lag = {
-                    "verb": "replication_lag",
+                    "verb": "replica_lag",
                     "from": one,
                     "to": other,
                     "lag_ms": rng.choice((50, 700, 5000)),
@@ -237,7 +237,7 @@ class Regions(Workload):
             await context.sleep(RENEWAL_LAG_S)  # the checks expect that all faults have ended
 
     async def _delay(self, sender: str, receiver: str, seconds: float) -> None:
-        lag = {"verb": "replication_lag", "from": sender, "to": receiver, "lag_ms": int(seconds * 1000)}
+        lag = {"verb": "replica_lag", "from": sender, "to": receiver, "lag_ms": int(seconds * 1000)}
         await self.sender.control("operator", "faults", lag | {"seconds": seconds}, PATIENCES_S[-1])
 
     async def _write_slowly(self, client: str, until: float) -> None:

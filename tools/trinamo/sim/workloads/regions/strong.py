@@ -111,7 +111,7 @@ class Strong(Register):
             if rng.random() < ENDING_RATE:
                 await context.sleep(rng.uniform(0.3, 0.7) * (until - context.now()))
                 survivor = rng.choice(self.replicas)
-                lag = {"verb": "replication_lag", "to": survivor, "lag_ms": 1000, "seconds": 1.5}
+                lag = {"verb": "replica_lag", "to": survivor, "lag_ms": 1000, "seconds": 1.5}
                 await self.sender.control("operator", "faults", lag, PATIENCES_S[-1])
                 await context.sleep(rng.uniform(0.0, 0.8))  # so that it lacks writes
                 self._survivor = survivor
@@ -127,7 +127,7 @@ class Strong(Register):
                     ({"verb": "partition_regions", "groups": [[one], [two], [three]]}, VOTERS),
                     ({"verb": "partition_regions", "groups": [[one], [two]]}, ()),
                     ({"verb": "region_outage", "region": one}, (one,)),
-                    *[({"verb": "replication_lag", "to": one, "lag_ms": rng.choice((50, 3000))}, ())] * 2,
+                    *[({"verb": "replica_lag", "to": one, "lag_ms": rng.choice((50, 3000))}, ())] * 2,
                 ]
                 fault, cut_off = rng.choice(choices)
                 begin = context.now()
