@@ -246,7 +246,7 @@ def rules() -> Iterator[str]:
         " and [its fixed twin](../examples/library_fixed.py). To see their reports, run `pytest --dynamodb-chaos` in `docs/examples`."
     )
     kinds = sorted(KINDS.items())
-    spellings = [*KNOWN, *(rule.id for rule in Rule)]
+    spellings = [*KNOWN, *ALIASES, *(rule.id for rule in Rule)]
     rows = []
     for kind, explanation in kinds:
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
