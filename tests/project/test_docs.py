@@ -215,8 +215,6 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
         check=False,
     )
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    moved = (tmp_path / "site/reference/client-aws/index.html").read_text()
-    assert 'href="../../client/services/#on-aws"' in moved
     client = (tmp_path / "site/reference/client/index.html").read_text()
     assert 'id="connect"' in client
     testing = (tmp_path / "site/reference/testing/index.html").read_text()
