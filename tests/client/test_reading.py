@@ -242,8 +242,9 @@ async def test_an_empty_batch_sends_no_request(stage: Stage) -> None:
 
 @pytest.mark.slow
 @everywhere
-async def test_the_later_of_two_puts_of_a_key_wins(stage: Stage) -> None:
+async def test_a_later_request_replaces_an_item_if_the_client_does_not_know_the_key(stage: Stage) -> None:
     orders = await stage.orders()
     await stage.fault("unprocessed", operation="BatchWriteItem", items=20, count=2)
-    await orders.batch_put({"user": "ann", "at": n % 40, "n": n} for n in range(80))
+    async with connect(stage.target) as other:
+        await other.table(orders.name).batch_put({"user": "ann", "at": n % 40, "n": n} for n in range(80))
     assert sorted(item["n"] for item in await orders.scan().all()) == list(range(40, 80))

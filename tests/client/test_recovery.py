@@ -331,8 +331,9 @@ def test_expired_keys_are_replaced_only_from_the_same_source(
     assert (error is not None) == is_removed
 
 
-def test_a_repeated_key_is_the_error_if_the_table_may_not_be_described(service):
+def test_a_repeated_key_is_the_error_without_a_further_request(service):
     repeated = failure("ValidationException", message="Provided list of item keys contains duplicates")
-    service.play([repeated, failure("AccessDeniedException")])
-    error = error_from(lambda table: table.batch_put([{"id": "7"}] * 2))
-    assert (error.code, error.__cause__.code) == ("ValidationException", "AccessDeniedException")
+    script = service.play([repeated])
+    error = error_from(lambda table: table.batch_put({"id": "7", "n": n} for n in range(2)))
+    assert (error.code, len(script.keys)) == ("ValidationException", 1)
+    assert "dict by key" in str(error.__notes__[-1])
