@@ -81,6 +81,7 @@ def test_the_plugin_refuses_the_server_before_it_changes_anything(server, tmp_pa
     write(tmp_path, {"test_a.py": TEST})
     output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}", *flags)
     assert re.search(line(f"the server at {server.url}", "pytest"), output), output
+    assert flags or len(output.strip().splitlines()) <= 3, output
     shown = server.view("cluster")
     assert (shown["runs"], shown["tables"], server.view("sandboxes")["sandboxes"]) == ([], [], [])
 

@@ -106,7 +106,8 @@ async def test_each_replica_has_the_items_and_its_own_settings(running, capsys, 
 
     await ask(running, EU, "DeleteItem", Key=ITEM)
     await running.load(declared, ITEMS)
-    assert ((await ask(running, US, "Scan"))["Items"], capsys.readouterr().err) == ([], "")
+    assert (await ask(running, US, "Scan"))["Items"] == []
+    assert "table books already exists, so the items" in capsys.readouterr().err
 
 
 def scaled(kind, minimum):

@@ -34,8 +34,11 @@ class UndoneWrites:
         was_prepared, self._is_prepared = self._is_prepared, True
         if not was_prepared and not config.option.collectonly:
             self._server.on_failure = lambda reason: notices_of(config).add(self._failure(reason))
-            if self._will_begin(items) and not self._server.has_own_account:
-                self._server.begin_early()
+            if self._will_begin(items):
+                if problem := self._server.mismatch():  # otherwise each test would fail with it
+                    raise pytest.UsageError(f"dynamodb_endpoint: {problem}")
+                if not self._server.has_own_account:
+                    self._server.begin_early()
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         self._prepare(session.config, session.items)
