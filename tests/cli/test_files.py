@@ -2,12 +2,15 @@
 
 import gzip
 import io
+import os
+import stat
+import sys
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from trinamo.formats.errors import InvalidFile
+from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.item_files.changes import ReadOptions
 from trinamo.item_files.csv_files import Dialect, read_csv
 from trinamo.item_files.files import reading, writing
@@ -28,6 +31,39 @@ def test_a_file_gets_its_name_when_it_is_complete(name: str, tmp_path: Path) -> 
         raise KeyError
     assert path.read_bytes() == content
     assert list(tmp_path.iterdir()) == [path]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no modes, and its links need a privilege")
+@pytest.mark.parametrize("mode", [0o600, 0o660])
+def test_a_replaced_file_keeps_its_mode_and_its_link(mode, tmp_path):
+    (target := tmp_path / "f.jsonl").write_bytes(b"before")
+    target.chmod(mode)
+    (link := tmp_path / "latest.jsonl").symlink_to(target.name)
+    with writing(link) as file:
+        assert stat.S_IMODE(os.fstat(file.fileno()).st_mode) == mode
+        file.write(b"after")
+    assert (link.is_symlink(), target.read_bytes(), stat.S_IMODE(target.stat().st_mode)) == (
+        True,
+        b"after",
+        mode,
+    )
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no named pipes in directories")
+def test_a_named_pipe_is_written_to_and_not_replaced(tmp_path):
+    os.mkfifo(pipe := tmp_path / "f.jsonl")
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        with writing(pipe) as file:
+            file.write(b"items")
+        assert reader.read() == b"items"
+
+
+def test_a_read_only_file_is_not_replaced(tmp_path):
+    (path := tmp_path / "f.jsonl").write_bytes(b"before")
+    path.chmod(0o444)
+    with pytest.raises(FileError, match="read-only"), writing(path):
+        pass
+    assert path.read_bytes() == b"before"
 
 
 def test_reading_reports_its_progress_in_bytes(tmp_path: Path) -> None:

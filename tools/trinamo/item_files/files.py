@@ -2,9 +2,11 @@
 
 import io
 import itertools
+import os
+import stat
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO, Any
 
@@ -73,21 +75,50 @@ def decoded(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[str]:
 def writing(path: Path) -> Iterator[IO[bytes]]:
     """Open a file for writing; `-` is stdout. A `.gz` or `.zst` file is compressed.
 
-    The file gets its name when it is complete, so an interrupted export leaves none.
+    The file gets its name when it is complete, so an interrupted export leaves none. Otherwise this acts like a shell's `>`.
     """
     if str(path) == "-":
         yield sys.stdout.buffer
         return
-    partial = path.with_name(f"{path.name}.partial")
     try:
-        with partial.open("wb") as file:
+        is_stream = path.exists() and not path.is_file()  # such as a named pipe
+        with path.open("wb") if is_stream else _replacing(Path(os.path.realpath(path))) as file:
             if kind := compression.ENDINGS.get(path.suffix.lower()):
                 with compression.compressing(file, kind, path.stem) as compressed:
                     yield compressed
             else:
                 yield file
-        partial.replace(path)
     except OSError as error:
         raise FileError(f"{path}: {error.strerror or error}") from None
+
+
+@contextmanager
+def _replacing(path: Path) -> Iterator[IO[bytes]]:
+    """Write a temporary file that no more users can read than `path`, and then give it that name."""
+    try:
+        old = path.stat()
+    except FileNotFoundError:
+        old = None
+    if old and not old.st_mode & stat.S_IWUSR:
+        raise FileError(f"{path} is read-only: remove it, or choose another name")
+    partial = path.with_name(f"{path.name}.partial")
+    partial.unlink(missing_ok=True)
+    try:
+        with open(
+            partial, "xb", opener=lambda name, flags: os.open(name, flags, 0o600 if old else 0o666)
+        ) as file:
+            if old and sys.platform != "win32":
+                _copy_access(old, file.fileno())
+            yield file
+        partial.replace(path)
     finally:
         partial.unlink(missing_ok=True)
+
+
+def _copy_access(old: os.stat_result, descriptor: int) -> None:
+    with suppress(OSError):  # only a member may choose the group, and only root the owner
+        os.fchown(descriptor, -1, old.st_gid)
+        os.fchown(descriptor, old.st_uid, -1)
+    has_group = os.fstat(descriptor).st_gid == old.st_gid
+    with suppress(OSError):  # some file systems have no modes
+        os.fchmod(descriptor, old.st_mode & (0o777 if has_group else 0o707))
