@@ -177,7 +177,7 @@ def test_an_item_is_put_read_updated_and_deleted(cluster: Server) -> None:
         "sk": "b",
         "n": 2.5,
         "l": [None, {"x": "y"}],
-        "tags": ["t"],
+        "tags": {"$SS": ["t"]},
     }
     refusal = error_of("item", "update", "notes", key, "SET n = 0", "--if", "n < 2", status=1)
     assert refusal == "trinamo: ConditionalCheckFailedException: The conditional request failed\n"

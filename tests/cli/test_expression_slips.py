@@ -284,16 +284,6 @@ def test_a_query_reads_a_binary_key_as_base64():
     assert "not base64" in error_of("query", "parts", 'id = "a" AND digest = "?"', status=1)
 
 
-def test_a_pipe_warns_once_of_lost_types():
-    for name in "b", "c":
-        item = {"id": {"S": name}, "m": {"M": {"sizes": {"NS": ["1"]}}}}
-        output_of("item", "put", "books", json.dumps(item), "--dynamodb-json")
-    for command in ("scan", "books"), ("item", "get", "books", '{"id": "b"}'):
-        result = run_in_process(*command)
-        assert (result.status, result.stderr.count("--dynamodb-json")) == (0, 1)
-    assert output_of("item", "get", "books", '{"id": "c"}', "--dynamodb-json") == [json.dumps(item)]
-
-
 def test_a_policy_that_forbids_old_items_still_allows_guarded_writes(cluster, monkeypatch):
     no_old_items = {"StringEqualsIfExists": {"dynamodb:ReturnValues": "NONE"}}
     statement = {"Effect": "Allow", "Action": "dynamodb:*", "Resource": "*", "Condition": no_old_items}

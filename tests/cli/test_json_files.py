@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from cli.test_csv_files import SCALARS
 from cli.test_values import PLAIN_ITEMS, TEXTS
-from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.formats.errors import InvalidFile
 from trinamo.item_files.changes import ReadOptions
 from trinamo.item_files.json_files import read_json, write_json
 
@@ -35,16 +35,11 @@ def test_dynamodb_json_holds_every_item_exactly(items: list[Any]) -> None:
 
 
 @pytest.mark.slow
-@given(st.lists(PLAIN_ITEMS, max_size=4))
-def test_plain_json_holds_simple_items_exactly(items: list[Any]) -> None:
+@given(st.lists(PLAIN_ITEMS | ITEMS, max_size=4))
+def test_plain_json_holds_every_item_exactly(items: list[Any]) -> None:
     file = io.BytesIO()
     write_json(items, file, plain=True)
     assert puts(file.getvalue(), plain=True) == items
-
-
-def test_plain_json_cannot_hold_sets() -> None:
-    with pytest.raises(FileError, match="plain JSON cannot hold a value of type SS: export without --plain"):
-        write_json([{"a": {"SS": ["b"]}}], io.BytesIO(), plain=True)
 
 
 ONE = {"id": {"S": "a"}}

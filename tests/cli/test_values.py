@@ -35,7 +35,7 @@ PLAIN_ITEMS = st.dictionaries(TEXTS, PLAIN_VALUES, max_size=4)
 @given(PLAIN_ITEMS)
 def test_plain_json_holds_simple_items_exactly(item: dict[str, Any]) -> None:
     assert to_item(load_plain(to_plain_json(item))) == item
-    assert display_item(item) == to_plain_json(item)
+    assert display_item(item) == to_plain_json(item) or '"$M"' in to_plain_json(item)
 
 
 @pytest.mark.parametrize(
@@ -49,11 +49,14 @@ def test_digits_of_numbers_are_kept(digits: str) -> None:
 def test_sets_are_displayed_as_arrays_and_binary_values_as_base64() -> None:
     item: Item = {"s": {"SS": ["ü"]}, "n": {"NS": ["1", "2.5"]}, "b": {"B": "AAE="}, "bs": {"BS": ["AA=="]}}
     assert display_item(item) == '{"s": ["ü"], "n": [1, 2.5], "b": "AAE=", "bs": ["AA=="]}'
-    for name in item:
-        with pytest.raises(NotPlainJson, match="plain JSON cannot hold a value of type"):
-            to_plain_json({name: item[name]})
-        with pytest.raises(NotPlainJson):
-            to_plain_json({"deep": {"L": [{"M": {name: item[name]}}]}})
+
+
+def test_plain_json_marks_sets_binary_values_and_maps_that_look_like_a_mark() -> None:
+    item: Item = {"$NS": {"L": [{"NS": ["1", "2.5"]}, {"M": {"$M": {"M": {"$B": {"B": "AAE="}}}}}]}}
+    text = '{"$NS": [{"$NS": [1, 2.5]}, {"$M": {"$M": {"$M": {"$B": {"$B": "AAE="}}}}}]}'
+    assert to_plain_json(item) == text
+    assert to_item(load_plain(text)) == item
+    assert to_plain_json({"n": {"N": ".5"}}) == '{"n": 0.5}'
 
 
 @pytest.mark.parametrize("text", ["[1]", "1", "null", '"a"', "{", "", '{"a": NaN}', '{"a": Infinity}'])

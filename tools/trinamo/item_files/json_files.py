@@ -17,7 +17,7 @@ from typing import IO, Any, Final
 import attrs
 import orjson
 
-from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.formats.errors import InvalidFile
 from trinamo.formats.lines import LINE_FORMATS
 from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE
 from trinamo.item_files.changes import Change, ReadOptions, choose_table, listed
@@ -208,7 +208,7 @@ class _Walk:
 
 
 def write_json(items: Iterable[Item], file: IO[bytes], *, plain: bool) -> None:
-    """Write items as JSON lines. Raises `FileError` if plain JSON cannot hold one."""
+    """Write items as JSON lines."""
     write_lines(items, file, _plain_line if plain else export_line("DYNAMODB_JSON"))
 
 
@@ -226,7 +226,4 @@ def export_line(format_: str) -> Callable[[Item], bytes]:
 
 
 def _plain_line(item: Item) -> bytes:
-    try:
-        return to_plain_json(item).encode() + b"\n"
-    except ValueError as error:
-        raise FileError(f"{error}: export without --plain") from None
+    return to_plain_json(item).encode() + b"\n"

@@ -32,7 +32,7 @@ _NOT_ITEMS: Final = {
 def has_key(value: dict[str, Any], options: ReadOptions) -> bool:
     """Return whether an object has the table's partition key, and so is an item itself."""
     held = value.get(options.key[0]) if options.key else None
-    if isinstance(held, dict) and len(held) == 1 and held.keys() <= TYPES:
+    if isinstance(held, dict) and len(held) == 1 and held.keys() <= TYPES | {"$B"}:
         [held] = held.values()
     return isinstance(held, str)
 

@@ -12,7 +12,7 @@ from trinamo.item_files.json_files import read_json
 from trinamo.item_files.keys import item_in
 from trinamo.item_files.values import AttributeValue
 
-_BARE: Final = {"S", "N"}
+_BARE: Final = {"S", "N", "B"}
 _CONTENT_OF_TYPE: Final = {
     **dict.fromkeys(("S", "B"), ("S",)),
     **dict.fromkeys(("BOOL", "NULL"), ("BOOL",)),

@@ -34,7 +34,7 @@ def _dynamodb_json(command: Command) -> Command:
     return click.option(
         "--dynamodb-json",
         is_flag=True,
-        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}, also for values in expressions. Required for binary values and sets.',
+        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}, also for values in expressions.',
     )(command)
 
 
@@ -57,7 +57,8 @@ def item() -> None:
     """Get, put, update and delete items.
 
     Items and keys are plain JSON, or DynamoDB JSON with --dynamodb-json. In plain JSON, strings are S, numbers N, true
-    and false BOOL, null NULL, arrays L and objects M. "-" reads the item from stdin.
+    and false BOOL, null NULL, arrays L and objects M. Sets and binary values have a mark: {"$SS": ["a"]},
+    {"$NS": [1]}, {"$B": "AAE="} and {"$BS": ["AAE="]}. "-" reads the item from stdin.
     """
 
 
@@ -151,8 +152,7 @@ def update(
     service = target.open()
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
         found = _guarded(guard, expressions, lambda: _update(service, request))
-    # The result confirms a write, so scripts do not read it in order to write it back.
-    _show(found, key_item, as_json or dynamodb_json, dynamodb_json, warns=False)
+    _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
 
 
 @item.command(
@@ -248,7 +248,7 @@ def _read(text: str, dynamodb_json: bool, *, may_be_plain: bool = False) -> Item
         given = sys.stdin.buffer.read() if text == "-" else text
         if may_be_plain:
             key = read_item(given, dynamodb_json=False)
-            if all(value.keys() <= {"S", "N"} for value in key.values()):
+            if all(value.keys() <= {"S", "N", "B"} for value in key.values()):
                 return key
         found = read_item(given, dynamodb_json=dynamodb_json)
         for warning in repeated_name_warnings(given):
@@ -313,8 +313,8 @@ def _explaining_guard(guard: "Condition | None") -> Iterator[None]:
         raise
 
 
-def _show(found: Item, key: Item, as_json: bool, dynamodb_json: bool, *, warns: bool = True) -> None:
+def _show(found: Item, key: Item, as_json: bool, dynamodb_json: bool) -> None:
     if is_interactive(as_json):
         print_items([found], list(key))
     else:
-        print_item_lines([found], dynamodb_json=dynamodb_json, warns=warns)
+        print_item_lines([found], dynamodb_json=dynamodb_json)
