@@ -187,10 +187,16 @@ def test_the_account_of_the_tests_is_no_unused_parameter(tmp_path):
 def test_a_parameter_that_nothing_needs_is_named(tmp_path):
     project = Project(tmp_path, {"t.json": STAGED})
     assert project.read(Phase="test").notes == ["no table needs the parameter Phase"]
-    assert project.read(stage="test").notes == [
-        "no table needs the parameter stage; names are case-sensitive, so write Stage in place of stage"
-    ]
     assert project.read(Stage="test").notes == []
+
+
+def test_a_parameter_in_the_wrong_case_does_not_leave_the_default_in_effect(tmp_path):
+    project = Project(tmp_path, {"t.json": STAGED})
+    with pytest.raises(
+        ValueError, match=r"^no table needs the parameter stage; .* write Stage in place of stage$"
+    ):
+        project.read(stage="test")
+    assert [each.name for each in project.read(stage="a", Stage="b").tables] == ["books-b"]
 
 
 def test_a_nested_stack_does_not_see_a_parameter_that_its_parent_keeps(tmp_path):
