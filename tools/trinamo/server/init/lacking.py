@@ -8,6 +8,8 @@ from trinamo.access.schemas import TableSchema
 OPTIONAL: Final = ("SSESpecification", "Tags", "VectorIndexes")
 """The fields of CreateTable that are left out if another engine rejects the table. Nothing that guards a table is among them."""
 
+KMS_KEY: Final = "the KMS key"
+
 _DESCRIBED: Final = ("DeletionProtectionEnabled", "OnDemandThroughput", "WarmThroughput", "VectorIndexes")
 
 
@@ -16,6 +18,18 @@ def omissions(present: Sequence[str]) -> Iterator[Sequence[str]]:
     yield ()
     yield from ([name] for name in present)
     yield from (present[:end] for end in range(2, len(present) + 1))
+
+
+def with_other_key(request: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield a CreateTable request, and the same with the AWS managed key if it names a KMS key."""
+    yield request
+    if (request.get("SSESpecification") or {}).get("KMSMasterKeyId"):
+        yield request | {"SSESpecification": {"Enabled": True}}
+
+
+def is_about_key(message: str | None) -> bool:
+    """Whether an error rejects a KMS key. DynamoDB calls another Region's key invalid, and denies another account's."""
+    return (message or "").startswith(("KMS key access denied", "KMS validation error"))
 
 
 def ignored_settings(request: Mapping[str, Any], described: Mapping[str, Any]) -> list[str]:

@@ -8,11 +8,12 @@ import orjson
 
 from trinamo.access.batches import unprocessed_request
 from trinamo.base.log import Logger
-from trinamo.model.requests.errors import ApiError, is_safe_to_retry
+from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.engine import RemoteEngine
 from trinamo.server.upstream.names import Tree, created_table
 from trinamo.server.upstream.removal import WAIT_MAX_S, Patience
+from trinamo.server.waiting import is_worth_waiting
 from trinamo.world import Clock
 
 ANY: Final = "(not compared)"
@@ -142,8 +143,7 @@ async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, para
         try:
             answer = tree_of(await engine.send(operation, parameters))
         except ApiError as error:
-            # A 503 may come from a proxy that does not know whether the request was performed.
-            if error.status < 500 and is_safe_to_retry(error) and await patience.wait():
+            if is_worth_waiting(error) and await patience.wait():
                 continue
             raise
         rest = unprocessed_request(parameters, answer)
