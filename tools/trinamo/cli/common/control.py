@@ -1,6 +1,7 @@
 """Requests to the control API of a running cluster, `/_trinamo/`. A failure is one line for the user."""
 
 import math
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
@@ -65,6 +66,8 @@ def control_request(
     from trinamo.client.network.transport import TimedOut
 
     check_cluster(url, writes=method != "GET" and name != "snapshot")
+    if method != "GET" and name in ("reset", "restore", "clock") and "account" not in (body or ()):
+        _refuse_in_sandbox(name)
     try:
         answer = ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
     except (ControlRefused, ConnectionError, NoCredentials) as error:
@@ -78,6 +81,17 @@ def control_request(
         raise click.ClickException(late if is_late else str(error)) from None
     _warn_of_other_release(url)
     return answer
+
+
+def _refuse_in_sandbox(command: str) -> None:
+    """The subprocess of a test expects to reach only its sandbox, but a control request has no key."""
+    from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
+
+    if os.environ.get("AWS_ACCESS_KEY_ID", "").startswith(SANDBOX_KEY_PREFIX):
+        raise click.ClickException(
+            f"AWS_ACCESS_KEY_ID is the key of a sandbox, but {command} would change the whole server: "
+            "unset that variable if you mean to"
+        )
 
 
 def _warn_of_other_release(url: str) -> None:
