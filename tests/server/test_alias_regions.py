@@ -45,6 +45,8 @@ async def responses(**settings):
         label = (await db.table("orders"))["LatestStreamLabel"]
         backup = await db.back_up("orders")
         for sample in sorted(samples(), key=lambda each: each.operation == "DeleteBackup"):
+            if sample.operation == "DeleteTable":  # an alias refuses it
+                continue
             text = orjson.dumps(sample.parameters).decode()
             text = text.replace(LABEL, label).replace(f"{ARN}orders/backup/{JOB}", backup)
             try:
@@ -85,8 +87,8 @@ async def test_a_fault_may_name_the_alias(autojump_clock, real):
     cases = [  # whether writes arrive in the replica, and from it
         ("partition_regions", {"groups": [[US], [WEST]]}, (False, False)),
         ("partition_regions", {"groups": [[US], [EU, WEST]]}, (True, True)),
-        ("replication_lag", lag | {"from": US}, (False, True)),
-        ("replication_lag", lag | {"to": US, "table": "tab"}, (True, False)),
+        ("replica_lag", lag | {"from": US}, (False, True)),
+        ("replica_lag", lag | {"to": US, "table": "tab"}, (True, False)),
         ("region_outage", {"region": US}, (True, True)),
     ]
     async with project(real) as (db, home):

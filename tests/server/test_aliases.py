@@ -197,6 +197,25 @@ def test_clients_of_another_region_or_service_get_one_line():
         assert "AWS_ENDPOINT_URL_DYNAMODB" in sqs
 
 
+@pytest.mark.parametrize("name", ["tab", "tab-${AWS::Region}"])
+def test_a_deletion_through_an_alias_is_refused_with_the_tables_own_region(name):
+    own, real = (name.replace("${AWS::Region}", region) for region in (US, EU))
+    write("stack.json", template(TableName={"Fn::Sub": name}))
+    with both(*PROJECT) as (_, home, db):
+        put(home, "work", real)
+        for table in own, IN_US + own:
+            with pytest.raises(ClientError, match=f"ValidationException.*table {real} in {EU}"):
+                db.delete_table(TableName=table)
+        assert keys(home, real) == ["work"]
+
+
+def test_the_log_names_the_source_of_a_replica():
+    write("stack.json", template(StreamSpecification={"StreamViewType": "NEW_AND_OLD_IMAGES"}))
+    with both(*PROJECT) as (server, _, db):
+        db.update_table(TableName="tab", ReplicaUpdates=[{"Create": {"RegionName": "us-west-2"}}])
+        assert "start with --region us-east-1" in server.complaints()
+
+
 def test_an_alias_with_another_name_survives_the_deletion_of_its_table():
     own, real = f"tab-{US}", f"tab-{EU}"
     write("stack.json", template(TableName={"Fn::Sub": "tab-${AWS::Region}"}))
@@ -205,17 +224,17 @@ def test_an_alias_with_another_name_survives_the_deletion_of_its_table():
     with both(*PROJECT, "--s3", "s3") as (_, home, db):
         put(db, "saved", own)
         backup = db.create_backup(TableName=own, BackupName="nightly")["BackupDetails"]["BackupArn"]
-        db.delete_table(TableName=own)
+        home.delete_table(TableName=real)
         create(db, own)
         put(db, "new", own)
         assert keys(db, own) == keys(home, real) == ["new"]
 
-        db.delete_table(TableName=own)
+        home.delete_table(TableName=real)
         restored = db.restore_table_from_backup(TargetTableName=own, BackupArn=backup)
         assert restored["TableDescription"]["TableArn"] == IN_US + own
         assert keys(db, own) == keys(home, real) == ["saved"]
 
-        db.delete_table(TableName=own)
+        home.delete_table(TableName=real)
         job = db.import_table(
             S3BucketSource={"S3Bucket": "bucket"},
             InputFormat="CSV",

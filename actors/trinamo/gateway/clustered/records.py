@@ -62,6 +62,9 @@ class TableRecords:
         """Return the address of a table in the catalog."""
         return self._aliases.resolve(self._locate(address), self.view.tables)
 
+    def is_alias(self, address: TableAddress) -> bool:
+        return self.resolve(address) != self._locate(address)
+
     def resolve_new(self, address: TableAddress, spec: TableSpec) -> tuple[TableAddress, TableSpec]:
         """Return the address and the settings of a new table in the catalog. An alias may give it another name."""
         address = self.resolve(address)

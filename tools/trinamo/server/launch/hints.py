@@ -95,20 +95,10 @@ class Hints:
                 )
 
     def _tell_of_change(self, request: ApiRequest, address: TableAddress) -> None:
-        changes_replicas = "ReplicaUpdates" in request.parameters
-        loses_items = request.operation == "DeleteTable" and self._cluster.config.data is None
-        if not changes_replicas and not loses_items:
+        if "ReplicaUpdates" not in request.parameters:
             return
         target = self._aliases.resolve(address, self._cluster.stored_tables())
-        if target == address:
-            return
-        if loses_items:
-            self._tell(
-                "deletion",
-                f"a client in {address.region} asked to delete the project's table {target.name} in {target.region}; "
-                "without --data, the items of such tables are not saved",
-            )
-        else:
+        if target != address:
             self._tell(
                 "replicas",
                 f"table {address.name} is in {target.region}, which is therefore the source of its replicas: to have it "
