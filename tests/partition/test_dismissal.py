@@ -41,7 +41,8 @@ async def test_a_replica_that_is_dismissed_during_its_rejoin_stays_away(
             host.guard(host.replicas[one.partition], lose_entries)
             await dismissed.wait()
             await trio.sleep(0.01)
-        assert [type(each["exc_info"]) for each in logs if "exc_info" in each] == [EntriesLost]
+        assert [each["reason"] for each in logs if each["event"] == "replica failed"] == ["scripted"]
+        assert not [each for each in logs if "exc_info" in each]
         assert host.store.find_record(one.partition) is None
         assert one.partition not in host.replicas
 

@@ -175,5 +175,6 @@ class ReplicaRunner:
             node=self._host.node,
             partition=self.partition,
             replica=repr(self.replica),
-            exc_info=error,
+            # The replica is copied again, so a traceback would only alarm.
+            **({"reason": str(error)} if isinstance(error, EntriesLost) else {"exc_info": error}),
         )
