@@ -95,6 +95,7 @@ async def start(
                 topology,
                 follow=lambda latest: port.addresses.update(latest.addresses),
                 restarted=True,
+                is_joined=True,
             ),
         ),
         trio.CancelScope(),
@@ -254,6 +255,8 @@ async def test_data_is_only_used_by_the_node_that_has_written_it(
             await start(nursery, "n1", at="n5", storage=storage())
         with pytest.raises(JoinFailed, match="n1 has started its own cluster: start it without --join"):
             await start(nursery, "n1", join="n2", storage=storage())
+        with pytest.raises(JoinFailed, match="the data of n7 belongs to one of n1: "):
+            await start(nursery, "n7", at="n1", storage=storage())
         again = await start(nursery, "n1", storage=storage())
         assert await again.read() == KEY
 

@@ -151,8 +151,9 @@ class Catalog:
         item = item_of(value)
         counters = decode_record(item)
         assert isinstance(counters, Counters)
-        if counters.topology is None:  # data from a version that had no topology
-            counters = attrs.evolve(counters, topology=self.view.topology)
+        topology = self.view.named(counters.topology or self.view.topology)  # early versions had none
+        if topology is not counters.topology:
+            counters = attrs.evolve(counters, topology=topology)
         return counters, item
 
     async def _read_tables(self) -> tuple[Tables, list[ScalableTarget], Counters | None]:

@@ -202,7 +202,7 @@ class CatalogView:
         self.counters = counters
         self.note_version(counters.version)
         if counters.topology is not None and counters.topology.version >= topology.version:
-            self.topology = counters.topology
+            self.topology = self.named(counters.topology)
         self.tables = tables
         has_moved = (
             counters.clock_offset_us != before.clock_offset_us or counters.clock_steps != before.clock_steps
@@ -213,8 +213,13 @@ class CatalogView:
     def learn_topology(self, topology: Topology) -> None:
         """Take over the topology that another node knows, if it is newer. The catalog may be read with it."""
         if topology.version > self.topology.version:
-            self.topology = topology
+            self.topology = self.named(topology)
             self._notify((None,))
+
+    def named(self, topology: Topology) -> Topology:
+        """Return a topology with the name with which this node has started. The catalog may be older than that name."""
+        name = self.topology.cluster
+        return topology if name in ("", topology.cluster) else attrs.evolve(topology, cluster=name)
 
     def _notify(self, changed: Iterable[str | None]) -> None:
         waiting, self._changed = self._changed, trio.Event()

@@ -47,7 +47,8 @@ from trinamo.server.launch.serve import (
 )
 from trinamo.server.launch.stopping import cuts_stop_short, hangup_blocked, open_stop_signals
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
-from trinamo.world import SystemClock, new_secret
+from trinamo.server.nodes.identity import draw_name
+from trinamo.world import SystemClock, new_secret, system_random
 from trinamo.world.listener import TcpListener, open_listener
 from trinamo.world.timekeeper import ProcessTime, Timekeeper
 
@@ -101,13 +102,14 @@ async def serve_processes(
 def _prepare_data(config: Config) -> Topology:
     """Check the stores of all nodes together, which no process can do alone. Returns the latest topology that they know."""
     if config.data is None:
-        return Topology.of_new_cluster(map(NodeRecord, config.node_ids), replication_factor=config.replicas)
+        return Topology.of_new_cluster(
+            map(NodeRecord, config.node_ids), draw_name(system_random()), config.replicas
+        )
     opened = {}
     try:
         opened = storages(config, with_items=False)
         record_new_stores(opened)
-        # Its nodes may have been started by hand before. Now the launcher draws the secret of the cluster.
-        return attrs.evolve(topology_of(opened, config), cluster="")
+        return topology_of(opened, config, system_random())
     except StorageDamaged as error:
         raise DataDamaged(str(error)) from error
     except StorageError as error:

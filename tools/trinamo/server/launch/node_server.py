@@ -77,6 +77,7 @@ async def serve_node(options: NodeOptions, ready: Callable[[str], None]) -> None
                     topology,
                     follow=follow,
                     restarted=True,
+                    is_joined=True,
                 ),
             )
 

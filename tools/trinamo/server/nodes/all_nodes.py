@@ -24,7 +24,17 @@ from trinamo.server.nodes.directory import (
 )
 from trinamo.server.nodes.machines import Disk, Machines
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.world import MemoryHub, Network, SharedTimeline, TcpNetwork, TcpPort, World, new_secret
+from trinamo.world import (
+    MemoryHub,
+    Network,
+    Random,
+    SharedTimeline,
+    TcpNetwork,
+    TcpPort,
+    World,
+    new_secret,
+    system_random,
+)
 
 
 @attrs.frozen
@@ -60,7 +70,10 @@ class AllNodes(Deployment):
 
     def read_topology(self, disks: Mapping[NodeId, Disk]) -> Topology:
         record_new_stores(disks)
-        return topology_of(disks, self._config)
+        return topology_of(disks, self._config, self._random_of_name())
+
+    def _random_of_name(self) -> Random:
+        return system_random()  # clusters with the same seed need different names
 
     async def prepare(self, nursery: trio.Nursery) -> None:
         self._nursery = nursery
@@ -159,6 +172,9 @@ class NodesOnMachines(AllNodes):
 
     def _new_disk(self, node: NodeId) -> Disk:
         return self._machines.disk(node)
+
+    def _random_of_name(self) -> Random:
+        return self._machines.random
 
     def make_world(self, slot: NodeSlot) -> World:
         return attrs.evolve(self._machines.boot(slot.id), network_faults=self._injector.network_faults)

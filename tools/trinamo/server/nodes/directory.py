@@ -10,6 +10,7 @@ version, is refused when the storage is opened. Directories of an earlier versio
    acknowledged entries (`trinamo.partition.host.rejoining`).
 3. A damaged store is replaced by an empty one, and then treated like a lost one. The damaged directory is kept beside it.
 4. If most voters of a partition have lost their data, the cluster does not start: nothing can show what is missing.
+5. Nor does it start if a store belongs to another cluster (`identity.py`).
 """
 
 import sys
@@ -18,6 +19,8 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TypeVar
+
+import attrs
 
 from trinamo.base import NodeId, PartitionId, StorageDamaged, StorageError
 from trinamo.base.log import Logger
@@ -31,9 +34,10 @@ from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.storage import read_entries, read_membership
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.server.config import Config
+from trinamo.server.nodes.identity import LATE, check_one_cluster, draw_name
 from trinamo.server.nodes.machines import Disk
 from trinamo.supervisor.placement.replica_assignment import known_topology
-from trinamo.world import Storage
+from trinamo.world import Random, Storage
 
 D = TypeVar("D", bound=Disk)
 
@@ -56,6 +60,7 @@ def disks_of_members(
     """Return the disk of each node in the latest topology on the disks of the nodes `found`. Raises `StorageError`."""
     held = {node: disk_of(node) for node in found}
     try:
+        check_one_cluster(held)
         topology = _latest_topology(held)
     except BaseException:
         _close(held.values())
@@ -84,11 +89,12 @@ def new_storage(config: Config, node: NodeId, *, with_items: bool = True) -> Mem
     return DirectoryStorage(config.data / node, config.durability, with_items=with_items)
 
 
-def topology_of(opened: Mapping[NodeId, Storage], config: Config) -> Topology:
-    """Return the latest topology that the stores have, or that of a new cluster."""
-    return _latest_topology(opened) or Topology.of_new_cluster(
-        map(NodeRecord, opened), replication_factor=config.replicas
-    )
+def topology_of(opened: Mapping[NodeId, Storage], config: Config, random: Random) -> Topology:
+    """Return the latest topology that the stores have, or that of a new cluster. It has a name, which the nodes record."""
+    latest = _latest_topology(opened)
+    if latest is None:
+        return Topology.of_new_cluster(map(NodeRecord, opened), draw_name(random), config.replicas)
+    return latest if latest.cluster else attrs.evolve(latest, cluster=LATE + draw_name(random))
 
 
 def _latest_topology(opened: Mapping[NodeId, Storage]) -> Topology | None:
@@ -97,7 +103,10 @@ def _latest_topology(opened: Mapping[NodeId, Storage]) -> Topology | None:
         with suppress(StorageDamaged):  # `record_new_stores` replaces it
             topology = known_topology(Store.open(storage))
             known += [] if topology is None else [topology]
-    return max(known, key=lambda topology: topology.version, default=None)
+    if not known:
+        return None
+    latest = max(known, key=lambda topology: topology.version)
+    return attrs.evolve(latest, cluster=max(each.cluster for each in known))  # some may lack a late name
 
 
 def _close(opened: Iterable[Disk]) -> None:

@@ -69,7 +69,7 @@ class Nodes:
     def _deploy(self, single: SingleNode | None, machines: Machines | None) -> Deployment:
         cluster = self._cluster
         if single is not None:
-            kind = JoinedNode if single.topology.cluster else LaunchedNode
+            kind = JoinedNode if single.is_joined else LaunchedNode
             return kind(cluster, self._slots, single)
         if machines is not None:
             return NodesOnMachines(cluster, self._slots, machines)

@@ -29,6 +29,7 @@ from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.web_pages import is_loopback
 from trinamo.lsm import DirectoryStorage, MemoryStorage, Store
 from trinamo.server.control.live_cluster import LiveCluster, has_quorum_contact, live_node
+from trinamo.server.nodes.identity import draw_name
 from trinamo.supervisor.placement.replica_assignment import known_topology
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame, from_wire, to_wire
 from trinamo.world import (
@@ -126,8 +127,13 @@ class Joiner:
     def _check_known(self, topology: Topology) -> None:
         """Raise `JoinFailed` if the node cannot continue with its data."""
         record, address = topology.find(self.node), format_address(self.address)
-        if record is None:
+        if self.node in topology.removed:
             raise JoinFailed(f"{self.node} was removed from its cluster: its data can be deleted")
+        if record is None:
+            raise JoinFailed(
+                f"the data of {self.node} belongs to one of {', '.join(topology.node_ids)}: give its directory and --id "
+                "that name, or move the directory away to join as a new node"
+            )
         if record.address is None:
             raise JoinFailed("this is the data of `trinamo dev`, whose nodes have no addresses")
         if record.address != address:
@@ -142,7 +148,7 @@ class Joiner:
 
     def _begin_cluster(self, random: Random) -> Joined:
         record = NodeRecord(self.node, address=format_address(self.address))
-        return Joined(Topology.of_new_cluster([record], f"{random.getrandbits(64):016x}"), PartitionId(0))
+        return Joined(Topology.of_new_cluster([record], draw_name(random)), PartitionId(0))
 
     async def _join(self, seed: Address, clock: Clock) -> Joined:
         """Ask the member at `seed` until it answers."""

@@ -7,7 +7,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.node.node import Node
-from trinamo.world import Storage, World
+from trinamo.world import Random, Storage, World
 
 
 class Disk(Storage, Protocol):
@@ -26,6 +26,10 @@ class Machines(Protocol):
     @property
     def names(self) -> Sequence[NodeId]:
         """The nodes that have a machine, removed ones included."""
+
+    @property
+    def random(self) -> Random:
+        """Draws the name of the cluster."""
 
     def disk(self, node: NodeId) -> Disk:
         """Return the disk of a node of a new cluster, or of one that joins."""

@@ -20,7 +20,9 @@ from trinamo.node.node import Node
 from trinamo.partition.host.rejoining import REQUEST_PAUSE_S
 from trinamo.server.control.live_cluster import LiveCluster
 from trinamo.server.nodes.fault_injector import FaultInjector
+from trinamo.server.nodes.identity import foreign_data, names_differ
 from trinamo.server.rpc import Processes
+from trinamo.supervisor.placement.replica_assignment import known_topology
 from trinamo.wire import from_wire
 from trinamo.world import Clock, move_on_at
 
@@ -42,7 +44,7 @@ async def recover(
 ) -> Topology:
     """Prepare the store of a restarted node and copy the faults. Returns the latest topology that is known.
 
-    Raises `StorageDamaged` if most nodes have lost their data.
+    Raises `StorageDamaged` if most nodes have lost their data, and `StorageError` for the store of another cluster.
     """
     if _is_lost(storage):
         async with trio.open_nursery() as nursery:
@@ -56,6 +58,10 @@ async def recover(
         assert isinstance(found, Topology)
         topology = found
         Store.open(storage).record_older_partitions(PartitionId(state["last_partition"]))
+    elif (known := known_topology(Store.open(storage))) is not None and names_differ(
+        known.cluster, topology.cluster
+    ):
+        raise foreign_data([processes.node], list(processes.others))  # it was exchanged while the others ran
     if len(topology.nodes) > 1:
         injector.adopt(await _ask_until_answered(processes, clock, FAULTS_MAX_S, "faults") or [])
     return topology

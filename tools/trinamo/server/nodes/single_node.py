@@ -44,6 +44,8 @@ class SingleNode:
     restarted: bool = False
     clock: ActiveClock | None = None
     """The clock that the processes of one launcher share."""
+    is_joined: bool = False
+    """Whether a user starts each process."""
 
 
 class LaunchedNode(Deployment):
@@ -56,7 +58,7 @@ class LaunchedNode(Deployment):
         self._single = single
         self._adding = trio.Lock()  # two requests would propose the same name
         # The name of the links behind the port. Nodes of other clusters are not reached.
-        self._service = f"@{single.topology.cluster}" if single.topology.cluster else ""
+        self._service = f"@{single.topology.cluster}"
         network = TcpNetwork(single.id, single.port, self._service + SERVICE)
         world = World(single.id, cluster.clock, network, MemoryStorage(), cluster.random)
         self.processes = Processes(world, cluster.functions)
