@@ -3,6 +3,7 @@
 import random
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from types import SimpleNamespace
@@ -95,6 +96,37 @@ def test_deleted_items_end_a_full_disk_and_the_others_stay(disk):
         pages = connect(server.url).get_paginator("scan").paginate(TableName="large", ConsistentRead=True)
         found = {int(item["pk"]["S"]): item["v"]["B"] for page in pages for item in page["Items"]}
     assert found == {number: random.Random(number).randbytes(100_000) for number in range(0, count, 3)}
+
+
+def test_after_a_burst_of_large_batches_deletes_and_a_restart_work(disk):
+    def write(writer):
+        client, value = (
+            connect(server.url, read_seconds=SECONDS_MAX),
+            random.Random(writer).randbytes(350_000),
+        )
+        for batch in range(DISK_SIZE >> 20):
+            puts = [
+                {"PutRequest": {"Item": key(f"{writer} {batch} {n}") | {"v": {"B": value}}}}
+                for n in range(20)
+            ]
+            if error := error_of(client.batch_write_item, RequestItems={"large": puts}):
+                return error
+        raise AssertionError("the disk never became full")
+
+    with serving("--data", disk.path, prefix=disk.enter) as server:
+        client = connect(server.url, read_seconds=SECONDS_MAX)
+        for name in "large", "small":
+            create_table(client, name, sort=None)
+        client.put_item(TableName="small", Item=KEPT)
+        with ThreadPoolExecutor() as pool:
+            assert all("The disk is almost full" in error for error in pool.map(write, range(4)))
+        client.delete_item(TableName="large", Key=key("0 0 0"))
+        assert "failed" not in server.complaints()
+        server.kill()
+    with serving("--data", disk.path, prefix=disk.enter) as server:
+        connect(server.url, read_seconds=SECONDS_MAX).delete_table(TableName="large")
+        wait_for_writes(server, disk, DISK_SIZE // 3)
+        assert "failed" not in server.complaints()
 
 
 @pytest.mark.soak

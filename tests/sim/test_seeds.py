@@ -15,7 +15,7 @@ import pytest
 from sim.group import SimulatedGroup
 from sim.planted.splits import STALE_ADMISSION
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.cluster import RESTART_IN_MOVE, STOPPED_IN_MOVE
+from trinamo.sim.faults.cluster import FOREIGN_STORE, RESTART_IN_MOVE, SMALL_DISK, STOPPED_IN_MOVE
 from trinamo.sim.faults.machines import JOINS_AND_LEAVES
 from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
@@ -103,6 +103,15 @@ def test_the_server_starts_again_after_it_has_stopped_in_a_move() -> None:
         assert not report.failures, "\n".join([str(report), *report.failures])
         assert report.faults[RESTART_IN_MOVE]
     assert any(STOPPED_IN_MOVE in report.faults for report in reports)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [FOREIGN_STORE, SMALL_DISK])
+def test_a_cluster_survives_a_fault_of_its_data_directory(fault: str) -> None:
+    settings = RunSettings(0, nodes=4, workload="register", chaos_s=2.0, think_mean_s=0.2, faults=(fault,))
+    report = run_seed(settings, SimulatedCluster)
+    assert not report.failures, "\n".join([str(report), *report.failures])
+    assert report.faults[fault]
 
 
 @pytest.mark.soak

@@ -8,7 +8,7 @@ import functools
 import os
 import sys
 from pathlib import Path
-from typing import Final
+from typing import Final, Protocol
 
 from trinamo.base import StorageError
 from trinamo.base.log import Logger
@@ -22,6 +22,13 @@ VARIABLE: Final = "TRINAMO_STORAGE_ENGINE"
 _IS_WINDOWS: Final = sys.platform == "win32"
 
 _log = Logger("trinamo.lsm")
+
+
+class DiskEngine(Engine, Protocol):
+    """An engine in a directory."""
+
+    def owed_size(self) -> int:
+        """Return about how many bytes both families must still write to their files. Raises `StorageError`."""
 
 
 def choose_engine() -> EngineName:
@@ -56,7 +63,7 @@ def choose_store_engine(store: Path) -> EngineName:
     return found or _engine_of_new_data()
 
 
-def open_in_directory(store: Path, name: EngineName, *, with_items: bool = True) -> Engine:
+def open_in_directory(store: Path, name: EngineName, *, with_items: bool = True) -> DiskEngine:
     """Open a node's store. Raises `StorageError`."""
     if name == "rocksdb":
         return rocks.RocksEngine(store)

@@ -12,6 +12,7 @@ The same code runs over RocksDB, the portable engine and the simulator's engine.
    store before.
 """
 
+import math
 from collections.abc import Callable
 from functools import partial
 
@@ -58,6 +59,7 @@ from trinamo.world import Batch, Durability, Engine, Family, Storage
 SWEEP_STEPS_MAX = (
     128  # in one round of maintenance, so that a large table does not delay the truncation of logs
 )
+FLUSHED_FOR_SPACE_MIN = 64 << 10  # an empty write buffer of RocksDB has a size too
 
 
 class Store:
@@ -179,7 +181,30 @@ class Store:
 
     def almost_full(self) -> bool:
         """Return whether new data must be refused, for lack of disk space or of memory."""
+        return self._is_short() or self._is_overdrawn()
+
+    def room_for_batch(self) -> float:
+        """Return how many bytes the next batch of writes may add to the debts of the disk. Negative if `almost_full`."""
+        if self._is_short():
+            return -1
+        disk = self._storage.disk
+        return math.inf if disk is None else disk.room_for_batch()
+
+    def count_debt(self, of_leaders: Callable[[], int]) -> None:
+        """Let the disk count what the leaders of this node owe, in place of those of its last run."""
+        if self._storage.disk is not None:
+            self._storage.disk.leaders[self._storage] = of_leaders
+
+    def should_flush_for_space(self) -> bool:
+        """Return whether only debts make the disk almost full. A flush may take much less than they say."""
+        has_debt = self.engine.data_size() >= FLUSHED_FOR_SPACE_MIN
+        return has_debt and self._is_overdrawn() and not self._storage.almost_full()
+
+    def _is_short(self) -> bool:
         return self._storage.almost_full() or (self._portable is not None and self._portable.lacks_memory())
+
+    def _is_overdrawn(self) -> bool:
+        return self._storage.disk is not None and self._storage.disk.count_room() < 0
 
     def shortage(self, node: NodeId) -> StorageFull:
         """Return the error that says why the store of this node is `almost_full`."""
@@ -243,7 +268,9 @@ class Store:
         """Return whether the disk is almost full, and deleted rows may still take some of its space."""
         rocksdb = rocksdb_of(self.engine)
         is_compacting = rocksdb is not None and rocksdb.is_compacting()
-        return self._tombstones.has_deletes and not is_compacting and self._storage.almost_full()
+        if not self._tombstones.has_deletes or is_compacting:
+            return False
+        return self._storage.almost_full() or self._is_overdrawn()
 
     async def free_space(self) -> None:
         """Return the space of all deleted rows and log entries to the file system. Raises `StorageError`."""

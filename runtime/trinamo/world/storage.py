@@ -13,6 +13,8 @@ import enum
 from collections.abc import Callable, Iterator
 from typing import Protocol, TypeVar
 
+from trinamo.world.shared_disk import SharedDisk
+
 T = TypeVar("T")
 
 
@@ -105,6 +107,10 @@ class Storage(Protocol):
     @property
     def durability(self) -> Durability: ...
 
+    @property
+    def disk(self) -> SharedDisk | None:
+        """Where the debts of this node and its neighbors are counted. None in memory."""
+
     def open(self) -> Engine:
         """Open the engine, or return the one that is open. Raises `StorageError` if it cannot be opened."""
 
@@ -120,7 +126,7 @@ class Storage(Protocol):
         `StorageError`."""
 
     def almost_full(self) -> bool:
-        """Return whether new data must be refused, so that enough space is left to flush and compact what is there."""
+        """Return whether the disk has less than the space that is kept, whatever is still owed to it."""
 
     def has_room_to_reopen(self) -> bool:
         """Return whether the disk has the space that `reopen` needs. It may still be almost full."""

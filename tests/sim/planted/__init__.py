@@ -5,6 +5,7 @@
 
 from sim.planted import (
     backups,
+    directories,
     feeds,
     regions,
     replication,
@@ -29,6 +30,7 @@ PLANTED = {
         spares,
         sandboxes,
         routing,
+        directories,
     )
     for bug in module.BUGS
 }

@@ -134,6 +134,9 @@ class SqliteEngine(PortableEngine):
     def data_size(self) -> int:
         return self._bytes_written - self._bytes_flushed
 
+    def owed_size(self) -> int:
+        return self.data_size() + sum(file.wal_size for file in self._files.values())
+
     def stalled(self) -> bool:
         return self._files[LOG].wants_checkpoint or self._is_shrinking_log
 

@@ -66,6 +66,8 @@ class RowFile:
 
     def __init__(self, path: Path) -> None:
         self.wants_checkpoint = False
+        self.wal_size = 0
+        """The bytes that the next checkpoint copies."""
         self._path = path
         self._wal_path = path.with_name(f"{path.name}-wal")
         self._lock = Lock()
@@ -125,7 +127,8 @@ class RowFile:
                         latest.clear()
                         database.execute("DELETE FROM rows WHERE key >= ? AND key < ?", (key, end))
                 _write_rows(database, latest)
-            self.wants_checkpoint = self._wal.seek(0, os.SEEK_END) > WAL_SIZE_MAX
+            self.wal_size = self._wal.seek(0, os.SEEK_END)
+            self.wants_checkpoint = self.wal_size > WAL_SIZE_MAX
 
     def transaction_bytes_max(self) -> int:
         """Return how much the next transaction may add to the WAL."""
@@ -150,7 +153,7 @@ class RowFile:
             database.executescript(
                 "PRAGMA user_version = 1; PRAGMA wal_checkpoint(TRUNCATE); PRAGMA user_version = 0;"
             )
-            self.wants_checkpoint = False
+            self.wants_checkpoint, self.wal_size = False, 0
 
     def shrink(self) -> None:
         """Return the pages of deleted rows to the file system."""

@@ -33,6 +33,7 @@ from trinamo.raft.messages import Append
 from trinamo.sim.checks.quiescence import unfinished
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.busy import keep_busy
+from trinamo.sim.faults.foreign_store import try_foreign_store
 from trinamo.sim.faults.held_frames import HELD_FRAMES, HoldFrames
 from trinamo.sim.faults.machines import ALONE_MEAN_S, MOVE_S, MachineChaos
 from trinamo.sim.world.delays import Delay, Rule, Sent
@@ -50,6 +51,10 @@ STAY_DEAD: Final = "nodes stay dead"
 RESTART_IN_MOVE: Final = "server restarts in a move"
 STOPPED_IN_MOVE: Final = "stopped in a move"
 """Counted if the newest catalog has an unfinished move when all nodes have stopped."""
+FOREIGN_STORE: Final = "foreign store"
+SMALL_DISK: Final = "small disk"
+SPARE_BYTES: Final = (0, 2_000, 20_000, 200_000)  # of a small disk
+FLUSHES_LATE_MAX_S: Final = 3.0
 STOP_WITHIN_S: Final = 4 * MOVE_S
 START_WITHIN_S: Final = 10.0  # several elections, and less than a node waits for a partition without a leader
 LATE_MEAN_S: Final = 5.0  # how long messages are late
@@ -102,6 +107,8 @@ class ClusterChaos(MachineChaos):
             "slow link": self._slow_link,
             "bridge": self._partition_with_bridge,
             RESTART_IN_MOVE: self._restart_in_move,
+            FOREIGN_STORE: self._start_with_foreign_store,
+            SMALL_DISK: self._shrink_disk,
             BLACKOUT: self._fail_all_power,
             STAY_DEAD: self._kill_for_good,
             **{name: partial(self._hold_frames, hold) for name, hold in HELD_FRAMES.items()},
@@ -428,6 +435,21 @@ class ClusterChaos(MachineChaos):
         if any(split for table in catalog.tables.values() for split in table.all_splits):
             self._count("stopped in a split")
         await self._start_server()
+
+    async def _start_with_foreign_store(self) -> None:
+        if self.cluster.dead:
+            return
+        await self.repair()
+        await self.cluster.stop(self._draws_machine)
+        if wrong := await try_foreign_store(self.cluster, self.rng.choice(self.cluster.nodes), self.rng):
+            self.failed(wrong)
+        await self._start_server()
+
+    async def _shrink_disk(self) -> None:
+        """The disk of all nodes is small, and their flushes are late. What they accept must still fit."""
+        spare, seconds = self.rng.choice(SPARE_BYTES), self.rng.uniform(0, FLUSHES_LATE_MAX_S)
+        if excess := await self.cluster.small_disk.shrink(spare, seconds):
+            self.failed(f"accepted writes need {excess} bytes more than the disk has")
 
     async def _fail_all_power(self) -> None:
         """All nodes lose power at once. Each log keeps another part of its unsynced end."""

@@ -178,6 +178,7 @@ class CrashableEngine:
         self._random = random
         self._tables = {Family.LOG: _Table(), Family.DATA: _Table()}
         self._unflushed = 0
+        self._flushed_size = 0
         self._slow_syncs: SlowSyncs | None = None  # of the blocking work that runs now
         self._refuses: str | None = None  # the reason why all writes are refused
         self._crashed = False
@@ -251,7 +252,7 @@ class CrashableEngine:
         if not self.faults.data_outruns_log:
             self._sync(Family.LOG)
         self._sync(Family.DATA)
-        self._unflushed = 0
+        self._unflushed, self._flushed_size = 0, self._tables[Family.DATA].size
 
     def _sync(self, family: Family) -> None:
         syncs = self._slow_syncs or SlowSyncs(self._tables)
@@ -269,13 +270,22 @@ class CrashableEngine:
 
     def almost_full(self) -> bool:
         capacity = self.faults.capacity
-        return capacity is not None and self._used() >= capacity
+        return capacity is not None and self.size >= capacity
 
     def compact(self, start: bytes, end: bytes) -> None:
         """Do nothing: deleted rows take no space."""
 
     def data_size(self) -> int:
         return self._unflushed
+
+    @property
+    def size(self) -> int:
+        """The bytes of all keys and values."""
+        return sum(table.size for table in self._tables.values())
+
+    def files_size(self) -> int:
+        """Return the bytes that real files would have now: they lack the unflushed rows of `data`."""
+        return self._tables[Family.LOG].size + self._flushed_size
 
     def stalled(self) -> bool:
         return self.faults.stalled
@@ -317,12 +327,13 @@ class CrashableEngine:
                 table.roll_back(self._random.randrange(0, len(table.journal) + 1))
             if family is Family.DATA or (machine and not self.faults.data_outruns_log):
                 table.journal.clear()  # what was found at start had reached the disk
+        found._flushed_size = found._tables[Family.DATA].size
         return found
 
     def statistics(self) -> CrashableStatistics:
         return CrashableStatistics(
             rows=sum(len(table.rows.keys) for table in self._tables.values()),
-            size=self._used(),
+            size=self.size,
             snapshots=sum(len(table.rows.views()) for table in self._tables.values()),
         )
 
@@ -346,7 +357,7 @@ class CrashableEngine:
     def _check_write(self, batch: ChangeBatch) -> None:
         self._check_open()
         capacity = self.faults.capacity
-        if capacity is not None and self._used() + _size(batch) > capacity:
+        if capacity is not None and self.size + _size(batch) > capacity:
             raise self._error("no space left on device")
         if self._chance(self.faults.write_error_rate):
             if self._chance(0.5):
@@ -373,9 +384,6 @@ class CrashableEngine:
         table.written += 1
         if batch.family is Family.DATA:
             self._unflushed += _size(batch)
-
-    def _used(self) -> int:
-        return sum(table.size for table in self._tables.values())
 
     def _chance(self, rate: float) -> bool:
         return rate > 0.0 and self._random.random() < rate

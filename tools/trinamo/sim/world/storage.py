@@ -5,6 +5,7 @@ from typing import TypeVar
 
 from trinamo.sim.world.crashable import CrashableEngine, Faults
 from trinamo.world import Durability, Random
+from trinamo.world.shared_disk import SharedDisk
 
 T = TypeVar("T")
 
@@ -15,6 +16,8 @@ class SimulatedStorage:
     def __init__(self, random: Random, durability: Durability, faults: Faults | None = None) -> None:
         self.durability = durability
         self.faults = faults or Faults()
+        self.disk: SharedDisk | None = None
+        """Set if the machine is one of a whole cluster."""
         self.replacements = 0
         """How often the node has replaced a damaged engine."""
         self._random = random
@@ -50,6 +53,11 @@ class SimulatedStorage:
     def crash(self, machine: bool) -> None:
         """Simulate a crash. The next `open` returns only the data that survives it. The old engine refuses writes."""
         self._engine = self._engine.crash(machine)
+
+    def exchange(self, engine: CrashableEngine) -> CrashableEngine:
+        """Simulate a user who puts another store in the place of this one. Returns this one."""
+        own, self._engine = self._engine, engine
+        return own
 
     def lose(self) -> None:
         """Simulate the loss of the disk: replace the engine by an empty one."""
