@@ -73,8 +73,8 @@ ROUTES = {
     "GET permissions": Entry(OWN, f"permissions?account={OWNER}", shows=True),
     "POST split": Entry(OWN, "split", {"table": "ledgers", "key": KEY}),
     "POST snapshot": Entry(OWN, "snapshot", {"account": OWNER}),
-    "POST restore": Entry(OWN, "restore", {"id": "s1"}),
-    "DELETE snapshot/{id}": Entry(OWN, "snapshot/s1"),
+    "POST restore": Entry(OWN, "restore", {"id": "SNAPSHOT"}),
+    "DELETE snapshot/{id}": Entry(OWN, "snapshot/SNAPSHOT"),
     "POST runs": Entry(OWN, "runs", {"key": OWNER}),
     "POST runs/{id}/accounts": Entry(OWN, "runs/r1/accounts", {"key": OWNER}, status=400),
     "POST runs/{id}/checkpoints": Entry(OWN, "runs/r1/checkpoints", {"after": 0}, status=400),
@@ -155,8 +155,11 @@ class Server:
         return response.status, response.body.decode()
 
     async def ask_all(self, **caller):
+        def with_id(value):
+            return json.loads(json.dumps(value).replace("SNAPSHOT", self.snapshot))
+
         return {
-            name: await self.ask(name.split()[0], entry.path, entry.body, **caller)
+            name: await self.ask(name.split()[0], with_id(entry.path), with_id(entry.body), **caller)
             for name, entry in ROUTES.items()
         }
 
@@ -179,7 +182,7 @@ class Server:
         recovery = {"PointInTimeRecoveryEnabled": True}
         await db.UpdateContinuousBackups(TableName="ledgers", PointInTimeRecoverySpecification=recovery)
         await db.back_up("ledgers")
-        await perform("POST", "snapshot", {"account": OWNER})
+        self.snapshot = (await perform("POST", "snapshot", {"account": OWNER}))["id"]
         await db.GetItem(TableName="ledgers", Key=KEY)
         await db.PutItem(TableName="ledgers", Item=KEY | {"n": {"N": "1"}})
         found = (await db.GetItem(TableName="ledgers", Key=KEY))["Item"]
@@ -278,7 +281,7 @@ async def test_an_account_neither_sees_nor_changes_what_another_has(autojump_clo
             shown | {"usage": shown["usage"]["totals"], "triggers": len(shown["triggers"]["triggers"])},
             [each["id"] for each in (*status["nodes"], *status["tables"], *status["partitions"])],
             [cluster.meter.is_recording(name) for name in ("month", f"{OWNER}/month")],
-            await cluster.snapshots.is_of("s1", OWNER),
+            await cluster.snapshots.is_of(server.snapshot, OWNER),
         )
 
     async with serving(TWO_ACCOUNTS) as server:
@@ -287,7 +290,7 @@ async def test_an_account_neither_sees_nor_changes_what_another_has(autojump_clo
         responses = await server.ask_all(key=OTHER)
         for path, body in (
             ("reset", {"account": OWNER}),
-            ("reset", {"snapshot": "s1"}),
+            ("reset", {"snapshot": server.snapshot}),
             ("reset", {"region": "us-east-1"}),
         ):
             await server.ask("POST", path, body, key=OTHER)

@@ -53,7 +53,7 @@ def test_a_handler_in_a_thread_takes_a_snapshot():
         trigger = own.trigger("tab", lambda event: taken.append(own.snapshot()))
         own.request("PutItem", PUT)
         trigger.caught_up()
-    assert taken == ["s1"]
+    assert [id_.partition("-")[0] for id_ in taken] == ["s1"]
     assert_no_wait_expired(logs)
 
 
@@ -73,4 +73,4 @@ def test_a_handler_under_asyncio_takes_a_snapshot():
         assert_no_wait_expired(logs)
 
     asyncio.run(main())
-    assert taken == ["s1"]
+    assert [id_.partition("-")[0] for id_ in taken] == ["s1"]

@@ -129,10 +129,8 @@ class Snapshots:
         if len(self._snapshots) >= SNAPSHOTS_MAX:
             raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
         self._taken += 1
-        # Each process counts its own snapshots. No id must be that of another process, or of one that has ended.
-        id_ = f"s{self._taken}"
-        if self._cluster.processes is not None:
-            id_ += f"-{node.world.random.getrandbits(32):08x}"
+        # The count alone would repeat the ID of another process, or of one that has ended.
+        id_ = f"s{self._taken}-{node.world.random.getrandbits(32):08x}"
         chosen = _copied(node, account, region)
         for record in filter(chosen, list(node.view.tables.values())):
             await node.database.replicas.receive(record)

@@ -4,7 +4,7 @@
 
     {}                               empties the cluster, or the account of a confined signer
     {"account": …, "region": …}      removes only the tables and the usage there
-    {"snapshot": "s1"}               empties it, and then restores a snapshot
+    {"snapshot": ID}                 empties it, and then restores a snapshot
     {"init": true}                   empties it, and then creates the tables of `--init` again
 """
 
@@ -77,7 +77,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
 
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
-            raise BadControlRequest('restore takes {"id": "s1"}, the id that snapshot returned')
+            raise BadControlRequest('restore takes {"id": ID}, with the ID that snapshot returned')
         if not await may_use(request, id_):
             raise no_snapshot(id_)
         await cluster.snapshots.restore(id_)
