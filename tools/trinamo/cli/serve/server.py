@@ -80,6 +80,16 @@ def report_errors() -> Iterator[None]:
         raise click.ClickException(f"unexpected error: {type(error).__name__}: {error}") from error
 
 
+def create_data(data: Path | None) -> None:
+    """Create a missing data directory, so that Git ignores it: it may get items that were copied from AWS."""
+    from trinamo.world.files import make_synced_directory
+
+    with suppress(OSError):  # opening the stores reports it
+        if data is not None and not data.exists():
+            make_synced_directory(data)
+            (data / ".gitignore").write_text("*\n", encoding="utf-8")
+
+
 def upgrade_data(data: Path) -> None:
     """Migrate a directory of an earlier version now, while signals still end the process at once. Raises `StartFailed`."""
     from trinamo.base import StorageDamaged, StorageError
