@@ -116,5 +116,7 @@ def test_a_cluster_that_verifies_signatures_accepts_ours(
         at = ("--endpoint", server.url)
         output_of("table", "create", "orders", "id", *at)
         assert output_of("table", "list", *at) == ['"orders"']
-        assert output_of("table", "list", *at, "--profile", "work") == ['"orders"']
-        assert "UnrecognizedClientException" in error_of("table", "list", *at, "--profile", "other", status=1)
+        assert output_of("table", "list", *at, "--profile", "work", "--region", "eu-west-1") == ['"orders"']
+        assert "UnrecognizedClientException" in error_of(
+            "table", "list", *at, "--profile", "other", "--region", "eu-west-1", status=1
+        )

@@ -93,6 +93,8 @@ def prepare(server: Server, path: str) -> None:
     if path == "credentials":
         Path("policy.json").write_text('{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}')
         Path("template.yaml").write_text("Resources: {OrdersFunction: {Type: 'AWS::Serverless::Function'}}")
+    if path == "snapshot":
+        output_of("table", "create", "orders", "customer", "--region", "eu-west-1")
     if path == "replay":
         Path("trinamo-difference.json").write_text(json.dumps(NO_LONGER_DIFFERENT))
     if path == "item transact":

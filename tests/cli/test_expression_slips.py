@@ -156,24 +156,6 @@ def test_a_piped_item_with_a_map_that_looks_like_dynamodb_json_is_quiet():
     assert (result.status, result.stderr) == (0, "")
 
 
-@pytest.mark.parametrize(
-    "command",
-    [
-        ["table", "delete", "books", "--region"],
-        ["reset", "--region"],
-        ["snapshot", "--account"],
-    ],
-)
-def test_an_empty_shell_variable_for_the_place_of_the_tables_warns(command):
-    result = run_in_process(*command, "")
-    assert (result.status, result.stderr.count(f"{command[-1]} is empty")) == (0, 1)
-
-
-@pytest.mark.parametrize("command", [["table", "list", "--profile"], ["copy", "--target-region"]])
-def test_an_empty_option_is_named_before_any_other_error(command):
-    assert f"{command[-1]} is empty" in run_in_process(*command, "").stderr.splitlines()[0]
-
-
 def test_an_attribute_that_is_named_like_a_constant_is_still_compared():
     output_of("item", "update", "books", KEY, "SET True = 3")
     output_of("item", "delete", "books", KEY, "--if", "copies = True")

@@ -60,7 +60,7 @@ def profile(cluster, tmp_path, monkeypatch):
         f'services = my own\n[services "my own"]\ndynamodb =\n  endpoint_url = {OTHER}',
     ],
 )
-def test_a_profile_with_another_endpoint_stops_writes_and_warns_of_reads(cluster, profile, settings):
+def test_a_profile_with_another_endpoint_stops_writes_and_reads(cluster, profile, settings):
     profile(settings)
     writes = [
         "table delete books",
@@ -74,13 +74,11 @@ def test_a_profile_with_another_endpoint_stops_writes_and_warns_of_reads(cluster
         "clock --advance 1d",
         "nodes remove n3",
     ]
-    for command in writes:
+    reads = ["scan books", "table list", "export books -", "backup recovery books", "clock", "snapshot"]
+    for command in writes + reads:
         error = error_of(*command.split(), status=2, stdin=KEY.encode())
         assert OTHER in error
         assert cluster.url in error
-    for command in "scan books", "table list", "export books -", "backup recovery books", "clock", "snapshot":
-        result = run_in_process(*command.split())
-        assert (result.status, result.stderr.count(OTHER)) == (0, 1), command
     assert "Emma" in output_of("scan", "books", "--endpoint", cluster.url)[0]
     assert "profile" not in run_in_process("nodes", "--endpoint", cluster.url, "remove", "n99").stderr
 
@@ -88,7 +86,7 @@ def test_a_profile_with_another_endpoint_stops_writes_and_warns_of_reads(cluster
 @pytest.mark.parametrize(
     "settings",
     [
-        "region = eu-west-1",
+        "region = us-east-1",
         "endpoint_url = http://localhost:8000/",
         f"endpoint_url = {OTHER}\nignore_configured_endpoint_urls = true",
         f"services = own\n[services own]\ns3 =\n  endpoint_url = {OTHER}",
@@ -99,15 +97,64 @@ def test_other_profiles_change_nothing(profile, settings):
     output_of("table", "delete", "books")
 
 
-def test_settings_that_a_command_does_not_follow_cause_a_warning(cluster, profile, monkeypatch):
-    profile("region = eu-west-1")
-    assert "eu-west-1, but" in run_in_process("table", "list", "--profile", "library").stderr
+def test_a_variable_that_aws_tools_would_ignore_stops_a_command(cluster, profile, monkeypatch):
+    profile("ignore_configured_endpoint_urls = true")
     monkeypatch.setenv("AWS_ENDPOINT_URL", cluster.url)
-    output_of("table", "list", "--profile", "library", "--region", "us-east-1")
-    monkeypatch.setenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true")
-    result = run_in_process("table", "list")
-    assert result.lines == ['"books"']
-    assert cluster.url in result.stderr
+    assert cluster.url in error_of("table", "delete", "books", status=2)
+    assert output_of("table", "list", "--endpoint", cluster.url) == ['"books"']
+
+
+@pytest.mark.parametrize("flags", [(), ("--profile", "library")])
+def test_a_command_takes_the_region_of_the_profile(profile, flags, monkeypatch):
+    profile("region = sa-east-1")
+    output_of("table", "create", "books", "id", "--region", "sa-east-1")
+    if flags:
+        monkeypatch.delenv("AWS_PROFILE")
+    output_of("table", "delete", "books", *flags)
+    assert output_of("table", "list", "--region", "sa-east-1") == []
+    monkeypatch.setenv("AWS_REGION", "us-east-1")
+    assert output_of("table", "list", *flags) == ['"books"']
+
+
+@pytest.mark.slow
+def test_a_copy_takes_the_region_of_the_profile(cluster, profile, tmp_path, monkeypatch):
+    profile("region = sa-east-1")
+    monkeypatch.chdir(tmp_path)
+    assert run_in_process("copy", cluster.url, cluster.url, "--source-region", "us-east-1").status == 0
+    assert output_of("table", "list", "--region", "sa-east-1") == ['"books"']
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "table delete books --region",
+        "table delete books --profile",
+        "reset --region",
+        "snapshot --account",
+        "policy --account",
+        "fault throttle --table",
+        "copy a b --target-region",
+        "table list --endpoint http://127.0.0.1:9 --aws",
+    ],
+)
+def test_an_empty_place_is_an_error(command):
+    assert f"{command.split()[-1]} is empty" in error_of(*command.split(), "", status=2)
+    assert output_of("table", "list") == ['"books"']
+
+
+def test_a_second_guard_does_not_replace_the_first():
+    guards = "--if", "title = 'Ulysses'", "--if", "title = 'Emma'"
+    assert "AND" in error_of("item", "delete", "books", KEY, *guards, status=2)
+    assert len(output_of("scan", "books", "--consistent")) == 1
+
+
+def test_a_misspelled_region_is_an_error_and_an_empty_one_is_not():
+    for command in "reset", "snapshot":
+        assert "did you mean us-east-1?" in error_of(command, "--region", "us-est-1", status=2)
+    for region in "us-east-2", "local":
+        output_of("reset", "--region", region)
+        taken = run_in_process("snapshot", "--region", region)
+        assert (taken.status, taken.stderr.count(f"in us-east-1, not in {region}")) == (0, 1)
 
 
 def test_a_terminal_shows_what_was_removed_and_where(cluster, tmp_path):

@@ -1,4 +1,4 @@
-"""A repeated option adds to the earlier one, or a warning says that it replaces it."""
+"""A repeated option adds to the earlier one, or is an error, or a warning says that it replaces it."""
 
 import subprocess
 import sys
@@ -8,7 +8,7 @@ import pytest
 
 from cli.calls import run_in_process
 from templates.declaring import Project, resource
-from trinamo.cli.common.repeated import warn_of_repeated
+from trinamo.cli.common.option_slips import check_options
 from trinamo.cli.main import trinamo
 from trinamo.cli.serve.dev import dev, read_dev_server
 
@@ -24,14 +24,18 @@ def options_below(group, context, words=()):
 
 
 @pytest.mark.slow
-def test_every_option_of_every_command_is_repeatable_or_warns(capsys):
+def test_every_option_of_every_command_is_repeatable_or_fails_or_warns(capsys):
     context = click.Context(trinamo)
     options = [(words, each) for words, each in options_below(trinamo, context) if not each.is_flag]
     assert len(options) > 200
     for (first, *words), option in options:
         flag = max(option.opts, key=len)
         twice = [*words, flag, *"1" * option.nargs, flag, *"2" * option.nargs]
-        warn_of_repeated(trinamo.get_command(context, first), twice, context)
+        if flag in ("--if", "--filter", "--select", "--table", "--operation") and not option.multiple:
+            with pytest.raises(click.UsageError, match=f"{flag} is given more than once"):
+                check_options(trinamo.get_command(context, first), twice, context)
+            continue
+        check_options(trinamo.get_command(context, first), twice, context)
         assert capsys.readouterr().err == ("" if option.multiple else WARNING.format(flag)), (first, words)
 
 

@@ -48,13 +48,13 @@ def is_on_disk(text):
     return False
 
 
-def without_region(server, *arguments):
+def without_region(server, *arguments, status=0):
     """Run a command in another terminal."""
     with pytest.MonkeyPatch.context() as patch:
         patch.delenv("AWS_REGION", raising=False)
         patch.setenv("TRINAMO_URL", server.url)
         ended = run_in_process(*arguments)
-    assert ended.status == 0, ended
+    assert ended.status == status, ended
     return ended
 
 
@@ -137,7 +137,7 @@ def test_every_item_lives_through_the_weeks_of_a_project(browser, monkeypatch, e
         assert server.view("clock") == {"offset_s": 0}
 
 
-def test_a_command_without_a_region_names_the_home_region_and_keeps_its_table():
+def test_a_command_without_a_region_does_not_choose_between_two_tables():
     write("stack.json", template())
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("AWS_REGION", US)
@@ -152,13 +152,14 @@ def test_a_command_without_a_region_names_the_home_region_and_keeps_its_table():
         db.put_item(TableName="tab", Item=book(1))
         named = without_region(server, "export", "tab", "-", "--region", US)
         assert (named.stdout, named.stderr) == ("", "")
-        assert "so this command uses eu-west-1" in without_region(server, "export", "tab", "out.jsonl").stderr
-        db.put_item(TableName="tab", Item=book(2))
-        for words in "import tab out.jsonl", "export tab -", "scan tab", "table list", "backup list":
-            ended = without_region(server, *words.split())
-            assert ended.stderr.count("add --region eu-west-1") == 1
-            assert "book-00002" not in ended.stdout
-        assert scan(default, "tab") == [book(1)]
+        without_region(server, "export", "tab", "out.jsonl", "--region", EU)
+        for words in "import tab out.jsonl", "export tab out.jsonl", "scan tab", "table delete tab":
+            assert "add --region eu-west-1" in without_region(server, *words.split(), status=2).stderr
+        for words in "table list", "backup list":
+            assert without_region(server, *words.split()).stderr.count("add --region eu-west-1") == 1
+        assert without_region(server, "table", "create", "own", "id").stderr == ""
+        assert scan(default, "tab") == []
+        assert "book-00001" in Path("out.jsonl").read_text(encoding="utf-8")
         copied = without_region(server, "copy", server.url, server.url, "--target-region", "us-west-2")
         assert "add --source-region eu-west-1" in copied.stderr
         server.change("reset", region=US)

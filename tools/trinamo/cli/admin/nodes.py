@@ -64,7 +64,7 @@ def add(url: str, token: str | None) -> None:
 def remove(node: str, url: str, token: str | None) -> None:
     """Remove NODE. Its replicas first move to the other nodes while requests continue, which takes longer for large tables."""
     url, token = _given("url", url), _given("token", token)
-    control_request(url, token, "DELETE", f"nodes/{node}", seconds_max=None)
+    control_request(url, token, "DELETE", f"nodes/{node}", seconds_max=None, work=f"the removal of {node}")
     click.echo(f"removed {node}")
 
 

@@ -10,15 +10,14 @@ from urllib.parse import urlsplit
 import click
 from click.core import ParameterSource
 
-from trinamo.cli.common.output import warn
-
 DEFAULT_URL: Final = "http://127.0.0.1:8000"
 _IGNORE_URLS: Final = "ignore_configured_endpoint_urls"
+_CHOOSE: Final = "choose with --endpoint or TRINAMO_URL"
 _THIS_MACHINE: Final = ("127.0.0.1", "localhost", "::1", "0.0.0.0")
 
 
-def check_endpoint(url: str, source: ParameterSource | None, profile: str | None, *, writes: bool) -> None:
-    """Refuse a write to the default server if the profile names another, and warn of a read. Raises `click.UsageError`."""
+def check_endpoint(url: str, source: ParameterSource | None, profile: str | None) -> None:
+    """Raise `click.UsageError` if AWS's settings name another server than `url`, and the user has not chosen."""
     if source not in (ParameterSource.DEFAULT, ParameterSource.ENVIRONMENT) or os.environ.get("TRINAMO_URL"):
         return
     from trinamo.client.aws.profiles import dynamodb_endpoint, profile_for_settings
@@ -27,31 +26,12 @@ def check_endpoint(url: str, source: ParameterSource | None, profile: str | None
     ignores_urls = (selected.setting(_IGNORE_URLS) or "").lower() == "true"
     if source == ParameterSource.ENVIRONMENT:
         if ignores_urls and not _is_default(url):
-            warn(
-                f"this command uses {_without_user(url)} from AWS's variables, although {_IGNORE_URLS} is true: "
-                "choose with --endpoint or TRINAMO_URL"
+            raise click.UsageError(
+                f"AWS's variables name {_without_user(url)}, but {_IGNORE_URLS} is true: {_CHOOSE}"
             )
-        return
-    named = None if ignores_urls else dynamodb_endpoint(selected)
-    if named is None or _is_default(named):
-        return
-    conflict = f"the AWS profile {selected.name} has the endpoint {_without_user(named)}, but"
-    if writes:
+    elif not ignores_urls and (named := dynamodb_endpoint(selected)) and not _is_default(named):
         raise click.UsageError(
-            f"{conflict} the default is {url}, so nothing was changed: choose with --endpoint or TRINAMO_URL"
-        )
-    warn(f"{conflict} this command reads {url}: choose with --endpoint or TRINAMO_URL")
-
-
-def warn_of_profile_region(profile: str, region: str) -> None:
-    """Warn if the profile of `--profile` has another Region than the default that a command uses."""
-    from trinamo.client.aws.endpoints import region_of_environment
-    from trinamo.client.aws.profiles import profile_for_settings
-
-    named = profile_for_settings(profile).settings.get("region")
-    if named and named != region and not region_of_environment():
-        warn(
-            f"the AWS profile {profile} has the Region {named}, but this command uses {region}: choose with --region"
+            f"the AWS profile {selected.name} has the endpoint {_without_user(named)}, but the default is {url}: {_CHOOSE}"
         )
 
 

@@ -3,19 +3,18 @@
 import math
 import os
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any, Final
 
 import click
 from click.core import ParameterSource
 
 from trinamo.cli.common.configured import check_endpoint
-from trinamo.cli.common.output import warn
+from trinamo.cli.common.output import outlasting_ctrl_c, warn
 from trinamo.cli.common.target import endpoint_option
 
 SECONDS_MAX: Final = 30.0
 _VERSION_MAX_S: Final = 2.0
-_CHECKED: Final = "trinamo.endpoint_checked"
 _COMPARED: Final = "trinamo.release_compared"
 
 Command = Callable[..., Any]
@@ -32,18 +31,15 @@ def cluster_options(command: Command) -> Command:
     return endpoint_option("url")(command)
 
 
-def check_cluster(url: str, *, writes: bool) -> None:
-    """Apply `check_endpoint` to a command with `cluster_options`, which warns only once."""
+def _check_cluster(url: str) -> None:
+    """Apply `check_endpoint` to a command with `cluster_options`."""
     context = click.get_current_context(silent=True)
     if context is None:
         return
     source = context.get_parameter_source("url")
     if context.parent and context.parent.get_parameter_source("url") == ParameterSource.COMMANDLINE:
         return  # as in `nodes --endpoint URL add`
-    is_repeated = context.meta.get(_CHECKED, False)
-    context.meta[_CHECKED] = True
-    if not is_repeated or (writes and source == ParameterSource.DEFAULT):
-        check_endpoint(url, source, None, writes=writes)
+    check_endpoint(url, source, None)
 
 
 def control_request(
@@ -55,21 +51,23 @@ def control_request(
     *,
     seconds_max: float | None = SECONDS_MAX,
     late: str = "",
+    work: str = "the change",
 ) -> Any:
     """Return the answer to a request under `/_trinamo/`. Raises `click.ClickException`, also if there is none in time.
 
-    `late` is the error if the request was sent, and its answer takes too long.
+    `late` is the error if the request was sent, and its answer takes too long. `work` is what goes on after Ctrl-C.
     If the cluster asks for a signature, the request is sent again with the user's credentials.
     """
     from trinamo.client.control import ControlClient, ControlRefused
     from trinamo.client.errors import NoCredentials
     from trinamo.client.network.transport import TimedOut
 
-    check_cluster(url, writes=method != "GET" and name != "snapshot")
+    _check_cluster(url)
     if method != "GET" and name in ("reset", "restore", "clock") and "account" not in (body or ()):
         _refuse_in_sandbox(name)
     try:
-        answer = ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
+        with nullcontext() if method == "GET" else outlasting_ctrl_c(work):
+            answer = ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
     except (ControlRefused, ConnectionError, NoCredentials) as error:
         if str(error).startswith("there is no /_trinamo/"):
             _warn_of_other_release(url)

@@ -1,27 +1,28 @@
-"""Tells a user who names no Region that the server's project is elsewhere.
+"""Keeps a command that names no Region from mistaking a table in us-east-1 for that of the server's project.
 
-Such a command stays in us-east-1, where scripts and clients without a Region may keep their items. Only an export
-leaves an empty table there for the one with the items.
+Scripts and clients without a Region may keep their own items in us-east-1, so the command cannot choose between the two.
 """
 
 from collections.abc import Callable, Sequence
-from typing import Final
+from typing import Any, Final
 from urllib.parse import urlsplit
 
+import click
+
 from trinamo.cli.common.output import warn
-from trinamo.cli.common.service import Service, ServiceError
+from trinamo.cli.common.service import Service, ServiceError, named_region
 from trinamo.client.aws.destination import DEFAULT_REGION
-from trinamo.client.aws.endpoints import is_aws_host, region_of_environment
+from trinamo.client.aws.endpoints import is_aws_host
 from trinamo.client.control import ControlClient, ControlRefused
 
 WAIT_S: Final = 5.0
 _PATH: Final = "/_trinamo/home"
 
 
-def missed_regions(url: str, region: str | None) -> list[str]:
+def missed_regions(url: str, region: str | None, profile: str | None) -> list[str]:
     """Return the Regions whose tables a command misses because nothing names its Region. The home Region is first."""
     parts = urlsplit(url)
-    if region or region_of_environment() or parts.scheme == "aws" or is_aws_host(parts.hostname or ""):
+    if named_region(url, region, profile) or parts.scheme == "aws" or is_aws_host(parts.hostname or ""):
         return []
     client = ControlClient(url, WAIT_S)
     try:
@@ -40,24 +41,36 @@ def warn_of_missed(regions: Sequence[str], flag: str = "--region") -> None:
         )
 
 
-def service_with_items(
-    default: Service, regions: Sequence[str], table: str, open_in: Callable[[str], Service]
-) -> Service:
-    """Return the service of the first missed Region in which a table has items, if the table of `default` is empty."""
-    if regions and _count_one(default, table) == 0:
-        for service in map(open_in, regions):
-            if _count_one(service, table):
-                warn(
-                    f"no Region is set, and {table} is empty in {DEFAULT_REGION}, so this command uses {service.region}"
-                )
-                return service
-    warn_of_missed(regions)
-    return default
-
-
-def _count_one(service: Service, table: str) -> int | None:
-    """Return 1 if a table has items, 0 if it is empty, and None if it cannot be read."""
+def check_region(
+    default: Service, regions: Sequence[str], tables: Sequence[str], open_in: Callable[[str], Service]
+) -> None:
+    """Raise `click.UsageError` if a missed Region has another table with one of these names. Warn if that is unknown."""
+    if not tables:
+        warn_of_missed(regions)
     try:
-        return int(service.call("Scan", {"TableName": table, "Limit": 1, "ConsistentRead": True})["Count"])
-    except ServiceError:
-        return None
+        for service in map(open_in, regions):
+            for table in dict.fromkeys(each for each in tables if not each.startswith("arn:")):
+                if _is_separate(table, service, default):
+                    raise click.UsageError(
+                        f"no Region is set, and the project's table {table} is in {service.region}: "
+                        f"add --region {service.region}, or --region {DEFAULT_REGION} for a separate table"
+                    )
+    except ServiceError:  # a policy may not allow DescribeTable
+        warn_of_missed(regions)
+
+
+def _is_separate(table: str, home: Service, default: Service) -> bool:
+    """Whether `home` has a table that `default` reaches neither by an alias nor by a replica."""
+    found = _described(home, table)
+    if not found or any(each["RegionName"] == default.region for each in found.get("Replicas", ())):
+        return False
+    return bool(_described(default, table).get("TableId") != found["TableId"])
+
+
+def _described(service: Service, table: str) -> dict[str, Any]:
+    try:
+        return dict(service.call("DescribeTable", {"TableName": table})["Table"])
+    except ServiceError as error:
+        if error.code != "ResourceNotFoundException":
+            raise
+        return {}

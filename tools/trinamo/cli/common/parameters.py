@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import click
 
-from trinamo.cli.common.repeated import warn_of_replaced
+from trinamo.cli.common.option_slips import warn_of_replaced
 
 parameter_option = click.option(
     "--parameter",

@@ -10,6 +10,7 @@ from typing import Any, Final
 import click
 
 from trinamo.cli.common.control import control_request
+from trinamo.cli.common.output import outlasting_ctrl_c
 from trinamo.cli.common.target import Target
 
 POLL_SECONDS: Final = 0.1
@@ -35,7 +36,7 @@ def control_view(target: Target, name: str) -> dict[str, Any]:
 def wait_for_copy(target: Target, what: str, arn: str, is_done: Callable[[], bool]) -> None:
     """Return when the backup or table with this ARN is complete. That may take hours, so only Ctrl-C ends the wait earlier."""
     pause = POLL_SECONDS
-    with _display(what) as show:
+    with outlasting_ctrl_c(f"the copy ({what})"), _display(what) as show:
         while True:
             copies = control_view(target, "backups").get("copies", ()) if sys.stderr.isatty() else ()
             copy = next((each for each in copies if each["arn"] == arn), None)

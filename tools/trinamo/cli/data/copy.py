@@ -4,7 +4,6 @@ from pathlib import Path
 
 import click
 
-from trinamo.cli.common.empty_options import warn_if_empty
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import json_option
 
@@ -60,18 +59,16 @@ def _tables(context: click.Context, parameter: click.Parameter, values: tuple[st
 )
 @click.option(
     "--source-region",
-    callback=warn_if_empty,
     metavar="REGION",
-    help="The Region of the source tables, if SOURCE is a URL. [default: AWS_REGION]",
+    help="The Region of the source tables, if SOURCE is a URL. [default: AWS_REGION, or the profile's Region]",
 )
 @click.option(
     "--target-region",
-    callback=warn_if_empty,
     metavar="REGION",
     help="The Region of the target tables, if TARGET is a URL.",
 )
-@click.option("--source-profile", callback=warn_if_empty, metavar="NAME", help="The AWS profile for SOURCE.")
-@click.option("--target-profile", callback=warn_if_empty, metavar="NAME", help="The AWS profile for TARGET.")
+@click.option("--source-profile", metavar="NAME", help="The AWS profile for SOURCE.")
+@click.option("--target-profile", metavar="NAME", help="The AWS profile for TARGET.")
 @json_option
 def copy(
     source: str,

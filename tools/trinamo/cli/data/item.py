@@ -14,6 +14,7 @@ from trinamo.cli.common.output import (
     Command,
     is_interactive,
     json_option,
+    outlasting_ctrl_c,
     print_item_lines,
     print_items,
     tell_terminal,
@@ -79,7 +80,7 @@ def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bo
     key_item = _read(key, dynamodb_json, may_be_plain=True)
     request = {"TableName": table, "Key": key_item, "ConsistentRead": consistent}
     with _explaining_key(key_item):
-        found = target.open(writes=False).call("GetItem", request).get("Item")
+        found = target.open(table).call("GetItem", request).get("Item")
     if found is None:
         raise click.ClickException(f"table {table} has no item with this key")
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
@@ -104,7 +105,7 @@ def put(table: str, item: str, condition: str | None, dynamodb_json: bool, targe
     expressions.note_put(new_item, is_piped=item == "-")
     guard = _guard(expressions, condition)
     request = {"TableName": table, "Item": new_item, **_members(expressions, guard)}
-    service = target.open()
+    service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(new_item), _explaining_guard(guard):
         old_item = _guarded(guard, expressions, lambda: _overwrite(service, "PutItem", request))
     if old_item:
@@ -149,7 +150,7 @@ def update(
         "UpdateExpression": update_expression,
         **_members(expressions, guard),
     }
-    service = target.open()
+    service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
         found = _guarded(guard, expressions, lambda: _update(service, request))
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
@@ -172,7 +173,7 @@ def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, tar
     key_item = _read(key, dynamodb_json)
     guard = _guard(expressions, condition)
     request = {"TableName": table, "Key": key_item, **_members(expressions, guard)}
-    service = target.open()
+    service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
         old_item = _guarded(guard, expressions, lambda: _overwrite(service, "DeleteItem", request))
     outcome = "Deleted any item" if old_item is None else "Deleted the item" if old_item else "Found no item"
@@ -186,7 +187,8 @@ def _write(service: "Service", operation: str, request: dict[str, Any], *, repea
     from trinamo.cli.common.service import ServiceError
 
     try:
-        return service.call(operation, request, repeatable=repeatable)
+        with outlasting_ctrl_c("the write"):
+            return service.call(operation, request, repeatable=repeatable)
     except ServiceError as error:
         if error.code != "AccessDeniedException" or FOR_HINTS not in request:
             raise

@@ -7,7 +7,7 @@ from typing import Final
 
 import click
 
-from trinamo.cli.common.repeated import warn_of_replaced
+from trinamo.cli.common.option_slips import warn_of_replaced
 from trinamo.cli.common.sections import SectionedCommand
 
 _WITH_VALUE: Final = ("jar", "port", "dbPath", "cors")
