@@ -18,11 +18,12 @@ from trinamo.formats.errors import InvalidFile
             b"id,x\n",
             b'"\n"' + b"," * 1000,
             1100,
-            "file:2: more than 64 MB or 1,000,000 delimiters in one row",
+            "file:2: more than 64 MB or 1,000,000 delimiters and line breaks in one row",
         ),
+        ("csv", b'id,x\na,"', b"\n", 2_000_000, "file:2: more than 64 MB or 1,000,000 delimiters"),
         ("json", b'{"id": "a", "x": [', b"null,", 8_000_000, "more than 1,000,000 values"),
     ],
-    ids=["csv", "json"],
+    ids=["csv", "unclosed quote", "json"],
 )
 @pytest.mark.slow
 def test_a_record_with_millions_of_values_is_rejected(kind, start, part, count, reason):

@@ -79,9 +79,9 @@ def read_csv(
         """Yield the lines below the header. With quotes, a row may have any number of them."""
         nonlocal size, separators
         for line in itertools.chain(head[header.last_line :], lines):
-            size, separators = size + len(line), separators + line.count(header.delimiter)
+            size, separators = size + len(line), separators + line.count(header.delimiter) + 1
             if size > LINE_SIZE_MAX or separators > SEPARATORS_MAX:
-                limits = f"{LINE_SIZE_MAX >> 20} MB or {SEPARATORS_MAX:,} delimiters"
+                limits = f"{LINE_SIZE_MAX >> 20} MB or {SEPARATORS_MAX:,} delimiters and line breaks"
                 raise InvalidFile(f"{name}:{begin}: more than {limits} in one row")
             yield line
 
