@@ -29,6 +29,7 @@ from urllib.parse import parse_qsl
 import attrs
 import orjson
 
+from trinamo.base.nesting import load_json
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_routes import (
     BadControlRequest,
@@ -194,7 +195,7 @@ def _query(request: HttpRequest, signer: Signer | None) -> Tree:
 
 def _body(request: HttpRequest) -> Tree:
     try:
-        body = orjson.loads(request.body or b"{}")
+        body = load_json(request.body or b"{}")
     except orjson.JSONDecodeError as error:
         raise _Rejected(400, f"the body is not JSON: {error}") from None
     if not isinstance(body, dict):

@@ -27,6 +27,7 @@ import trio
 from trio.lowlevel import RunVar
 
 from trinamo.base.collector import pause_collector, resume_collector
+from trinamo.base.nesting import is_deeper
 from trinamo.world.threads import run_in_thread
 
 T = TypeVar("T")
@@ -84,26 +85,12 @@ def _parse_large(body: bytes) -> Any:
         if _SURROGATE.search(body):  # `json` accepts half a pair, which has no encoding
             return orjson.loads(body)
         tree = _DECODER.decode(body.decode())
-        if sys.version_info >= (3, 12):  # before that, the recursion limit stops the decoder
-            _check_depth(tree)
+        # Before Python 3.12, the recursion limit stops the decoder.
+        if sys.version_info >= (3, 12) and is_deeper(tree, _DEPTH_MAX):
+            raise ValueError("arrays and objects are nested too deeply")
         return tree
     except (ValueError, RecursionError) as error:
         raise orjson.JSONDecodeError(str(error), "", 0) from None
-
-
-def _check_depth(tree: Any) -> None:
-    """Raise `ValueError` if orjson would reject the tree for its depth."""
-    level = [tree] if type(tree) in _CONTAINERS else []
-    for _ in range(_DEPTH_MAX):
-        level = [
-            inner
-            for each in level
-            for inner in (each.values() if type(each) is dict else each)
-            if type(inner) in _CONTAINERS
-        ]
-        if not level:
-            return
-    raise ValueError("arrays and objects are nested too deeply")
 
 
 def _check_count(body: bytes) -> None:

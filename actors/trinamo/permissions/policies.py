@@ -9,6 +9,7 @@ import attrs
 import orjson
 
 from trinamo.base import frozen
+from trinamo.base.nesting import load_json
 from trinamo.model.settings.policy_documents import OF_DOCUMENT, VERSIONS, listed, repetition_in
 from trinamo.permissions.conditions import Condition, Unevaluable, check_keys, read_conditions
 from trinamo.permissions.errors import BadPolicy
@@ -79,7 +80,7 @@ def _tree_of(document: Any) -> dict[str, Any]:
         if (reason := repetition_in(document)) is not None:
             raise BadPolicy(reason)
         try:
-            document = orjson.loads(document)
+            document = load_json(document)
         except orjson.JSONDecodeError as error:
             raise BadPolicy(f"the policy is not JSON: {error}") from None
     if not isinstance(document, dict) or "Statement" not in document:

@@ -10,6 +10,7 @@ from typing import IO, Any, Final
 
 import orjson
 
+from trinamo.base.nesting import is_deeper
 from trinamo.base.text import decode_text
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
 from trinamo.templates.syntax_errors import syntax_error
@@ -93,13 +94,7 @@ def _parse_json(source: Source, text: str) -> Any:
         if "recursion" in error.msg or "depth" in error.msg:
             raise too_deep(source.name) from None
         raise
-    level = [tree]
-    for _ in range(DEPTH_MAX + 1):
-        containers = (
-            each.values() if type(each) is dict else each for each in level if type(each) in (dict, list)
-        )
-        level = [value for values in containers for value in values]
-    if level:
+    if is_deeper(tree, DEPTH_MAX):
         raise too_deep(source.name)
     return tree
 

@@ -5,6 +5,7 @@ from typing import Final
 
 import click
 
+from trinamo.base.nesting import load_json
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
 from trinamo.server.control.keys import typed_key
@@ -38,7 +39,7 @@ def split(
     body: dict[str, object] = {name: value for name, value in given.items() if value is not None}
     if key is not None:
         try:
-            body["key"] = typed_key(json.loads(key), click.UsageError)
+            body["key"] = typed_key(load_json(key, json.loads), click.UsageError)
         except json.JSONDecodeError as error:
             raise click.UsageError(f"--key is not JSON: {error}") from None
     late = f"the split is not complete after {WAIT_S:g} s; it continues in the background"

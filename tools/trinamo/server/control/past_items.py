@@ -12,6 +12,7 @@ from typing import Any, Final
 import orjson
 
 from trinamo.base import OperatingError
+from trinamo.base.nesting import load_json
 from trinamo.cluster import TableRecord
 from trinamo.cluster.past import HistoryBounds, Past, PastItem, moment_of, read_bounds
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
@@ -218,7 +219,7 @@ def _address(node: Node, region: str, query: Query) -> TableAddress:
 
 def _key(query: Query) -> Tree:
     try:
-        key = orjson.loads(query["key"])
+        key = load_json(query["key"])
     except orjson.JSONDecodeError:
         key = None
     if not isinstance(key, dict) or not all(isinstance(value, dict) for value in key.values()):

@@ -21,6 +21,7 @@ import orjson
 import trio
 
 from trinamo.base.log import Logger
+from trinamo.base.nesting import load_json
 from trinamo.base.text import decode_text, printable
 from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller, current_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
@@ -338,7 +339,7 @@ def read_trigger(text: str) -> list[TriggerSpec]:
         raise BadMapping(f"{url} is not an HTTP URL")
     path = Path(text)
     try:
-        tree = orjson.loads(decode_text(path.read_bytes()))
+        tree = load_json(decode_text(path.read_bytes()))
     except FileNotFoundError:
         raise BadMapping(
             f"{text} is neither TABLE=URL nor a file; for a Python or Node.js handler, write TABLE=MODULE.FUNCTION"
