@@ -1,4 +1,4 @@
-"""When a class's own code runs on a request, what the client logs about it, and that a written value is found again."""
+"""When a class's own code runs on a request, and that a written value is found again."""
 
 import itertools
 import uuid
@@ -13,6 +13,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
+from client.rendered import item_of
 from client.stage import Place, everywhere
 from trinamo.client import (
     Add,
@@ -20,7 +21,6 @@ from trinamo.client import (
     CannotLoad,
     ConditionalCheckFailed,
     Delete,
-    EpochSeconds,
     Index,
     OmitNone,
     Remove,
@@ -29,8 +29,6 @@ from trinamo.client import (
     VersionConflict,
 )
 from trinamo.client.calls.item_requests import ItemRequests
-from trinamo.client.codec import losses
-from trinamo.client.codec.codec import codec_for
 from trinamo.client.entities.report import Verification
 
 KEY = {"pk": "ID#1"}
@@ -40,7 +38,6 @@ Weight = Annotated[int, pydantic.Field(gt=0), pydantic.PlainSerializer(lambda gr
 
 @pytest.fixture
 def place(thread_cluster):
-    losses.report.cache_clear()
     return Place("asyncio", "tcp", thread_cluster)
 
 
@@ -63,14 +60,10 @@ class View(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize(
-    ("by_annotation", "item", "logged"),
-    [
-        (None, {"pk": "id#1", "code": "SECRET"}, ["View.pk", "View.code"]),
-        (False, {"pk": "id#1", "code": "SECRET"}, []),
-        (True, {"pk": "ID#1", "code": "secret"}, []),
-    ],
+    ("by_annotation", "item"),
+    [(False, {"pk": "id#1", "code": "SECRET"}), (True, {"pk": "ID#1", "code": "secret"})],
 )
-def test_the_switch_decides_whether_a_class_changes_a_request(place, caplog, by_annotation, item, logged):
+def test_the_switch_decides_whether_a_class_changes_a_request(place, by_annotation, item):
     async def scenario(stage):
         table = await table_of(stage, by_annotation=by_annotation)
         await table.update(KEY, Set("code", "secret"), into=View)
@@ -79,16 +72,6 @@ def test_the_switch_decides_whether_a_class_changes_a_request(place, caplog, by_
         assert await table.scan(consistent=True).all() == [{**item, "weight": 2}]
 
     place.run(scenario)
-    lines = [line for line in caplog.messages if "View.weight" not in line]
-    assert all(name in line and "by_annotation" in line for name, line in zip(logged, lines, strict=True))
-    assert "secret" not in caplog.text.lower()
-
-
-def test_the_line_names_neither_a_key_of_a_dict_nor_an_unchanged_field(place, caplog):
-    changes = [Set("codes.ann", "a"), Set("codes.bob", "b"), Set("code", "A")]
-    ItemRequests("t").make(changes=changes, of=View)
-    [line] = caplog.messages
-    assert "View.codes changes" in line
 
 
 class Decoded(pydantic.BaseModel):
@@ -106,33 +89,6 @@ class Decoded(pydantic.BaseModel):
 def test_a_serializer_is_used_only_if_the_class_can_read_its_output(cls, bound, sent):
     request = ItemRequests("t").make(filter=Attr("weight") > bound, of=cls)
     assert request["ExpressionAttributeValues"] == {":v0": sent}
-
-
-@pytest.mark.parametrize("code", ["logged", "on"])
-def test_a_serializer_that_is_not_used_is_logged(place, caplog, code):
-    class Login(pydantic.BaseModel):
-        pin: Annotated[str, pydantic.Field(max_length=4), pydantic.PlainSerializer(lambda _: "a long hash")]
-
-    ItemRequests("t", code=code).make(filter=Attr("pin") == "8271", of=Login)
-    [line] = caplog.messages
-    assert "Login.pin cannot read the output of its serializer" in line
-    assert "8271" not in line
-
-
-def test_a_put_in_a_transaction_shows_the_form_of_its_times(place, caplog):
-    @dataclass
-    class Lease:
-        pk: str
-        until: Annotated[datetime, EpochSeconds]
-
-    async def scenario(stage):
-        table, now = await table_of(stage), datetime(2040, 1, 1, tzinfo=UTC)
-        async with stage.db.transaction() as t:
-            t.put(table, Lease("ID#1", now))
-        await table.update(KEY, Set("until", now))
-
-    place.run(scenario)
-    assert "stores Lease.until in another form" in caplog.text
 
 
 @everywhere
@@ -232,7 +188,7 @@ class Range(pydantic.BaseModel):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("version", [None, "version"])
-def test_an_update_of_an_object_leaves_a_readable_item(place, caplog, version):
+def test_an_update_of_an_object_leaves_a_readable_item(place, version):
     async def scenario(stage):
         ranges = (await table_of(stage)).entity(Range, key={"pk": "ID#{id}"}, version=version)
         obj = await ranges.put(Range(marks=[1]))
@@ -250,7 +206,6 @@ def test_an_update_of_an_object_leaves_a_readable_item(place, caplog, version):
             await ranges.update(obj, Set("low", 6), condition=Attr("high") > 6)
         assert await ranges.get(obj, consistent=True) == obj
         await ranges.update(obj, Set("high", 9), Remove("marks[0]"))
-        assert not caplog.messages
         if version is None:
             assert (await ranges.update(obj, Set("low", 8))).low == 8
         else:
@@ -340,16 +295,15 @@ def test_a_version_lets_an_update_store_derived_fields_and_their_keys(place, way
     place.run(scenario)
 
 
-@pytest.mark.parametrize(("version", "double"), [("version", 4), (None, 10)])
-def test_a_computed_field_is_stored_or_logged(place, caplog, version, double):
+@pytest.mark.parametrize("version", ["version", None])
+def test_a_computed_field_is_stored(place, version):
     async def scenario(stage):
         table = await table_of(stage)
         entity = table.entity(Computed, key={"pk": "ID#{id}"}, version=version)
         await entity.update(await entity.put(Computed(id="1", shop="a", count=5)), Set("count", 2))
-        assert (await stored(table))["double"] == double
+        assert (await stored(table))["double"] == 4
 
     place.run(scenario)
-    assert ("can be stale" in caplog.text) == (version is None)
 
 
 class Tally(pydantic.BaseModel):
@@ -375,15 +329,15 @@ async def test_a_derived_field_follows_what_dynamodb_computes(stage):
 
 
 @pytest.mark.parametrize(
-    ("options", "logged"),
+    ("options", "error"),
     [
-        ({"exclude": {"price"}}, ["drops the field price"]),
-        ({"exclude_unset": True}, ["drops the field at"]),
-        ({"mode": "json"}, ["reformats the field price", "reformats the field at"]),
-        ({"exclude_none": True}, []),
+        ({"exclude": {"price"}}, "price\n  Field required"),
+        ({"exclude": {"note"}}, "Offer.note: model_dump drops it"),
+        ({"mode": "json"}, "reformats the field price"),
+        ({"exclude_none": True}, None),
     ],
 )
-def test_an_override_that_loses_a_field_is_logged(place, caplog, options, logged):
+def test_an_override_that_loses_a_field_is_rejected(options, error):
     class Offer(pydantic.BaseModel):
         price: Decimal
         at: datetime = pydantic.Field(default_factory=lambda: datetime(2040, 1, 1, tzinfo=UTC))
@@ -393,9 +347,12 @@ def test_an_override_that_loses_a_field_is_logged(place, caplog, options, logged
         def model_dump(self, **given):
             return super().model_dump(**given | options)
 
-    for _ in range(2):
-        codec_for().item(Offer(price=Decimal("1.5")))
-    assert all(text in line for text, line in zip(logged, caplog.messages, strict=True))
+    offer = Offer(price=Decimal("1.5"), note="n")
+    if error is None:
+        assert item_of(offer).keys() == {"price", "at", "note"}
+    else:
+        with pytest.raises(ValueError, match=error):
+            item_of(offer)
 
 
 @dataclass

@@ -92,7 +92,7 @@ def test_removed_positions_are_those_of_the_old_list(run):
     run(check)
 
 
-def test_a_transaction_derives_nothing_from_a_partial_object(run):
+def test_a_transaction_derives_from_the_item_and_not_from_a_partial_object(run):
     async def check(table):
         carts = table.entity(Cart, key=KEY, indexes={"gsi": {"gpk": "ALL"}}, version="version")
         await carts.put(Cart(prices=[50]))
@@ -100,7 +100,7 @@ def test_a_transaction_derives_nothing_from_a_partial_object(run):
         partial.version = 1
         async with table.client.transaction() as t:
             t.update(carts, partial, Set("fee", 2))
-        assert (await table.get({"pk": "ID#1"}, consistent=True))["total"] == 50
+        assert (await table.get({"pk": "ID#1"}, consistent=True))["total"] == 52
 
     run(check)
 
@@ -134,7 +134,7 @@ def test_a_passed_check_does_not_disprove_an_earlier_attempt(run):
 
 
 @pytest.mark.slow
-def test_a_condition_that_is_too_long_for_all_forms_has_one_of_each_value(run, caplog):
+def test_a_condition_that_is_too_long_for_all_forms_is_rejected(run):
     class Row(pydantic.BaseModel):
         pk: str
         text: Annotated[int, pydantic.PlainSerializer(str)]
@@ -143,12 +143,11 @@ def test_a_condition_that_is_too_long_for_all_forms_has_one_of_each_value(run, c
         await table.put(Row(pk="a", text=399))
         lists = [Attr("text").is_in(range(start, start + 100)) for start in range(0, 400, 100)]
         condition = lists[0] | lists[1] | lists[2] | lists[3]
-        assert [row.pk for row in await table.scan(filter=condition, into=Row, consistent=True).all()] == [
-            "a"
-        ]
+        with pytest.raises(ValueError, match="Use shorter lists"):
+            table.scan(filter=condition, into=Row)
+        assert (await table.scan(filter=lists[3], into=Row, consistent=True).first()).pk == "a"
 
     run(check)
-    assert "is too long" in caplog.text
 
 
 def test_a_none_that_a_validator_made_permits_no_write(run):

@@ -19,8 +19,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from typing_extensions import TypeAliasType
 
+from client.rendered import item_of
 from trinamo.client import CannotLoad, Converter, EpochSeconds, NotAnAttribute, NotStored, OmitNone, mapping
-from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.values import from_item, to_item
 
@@ -371,12 +371,10 @@ class Tagged:
     ("written", "message"),
     [
         (Tagged(set()), "Tagged.tags: DynamoDB has no empty set"),
-        (holder(Deposit)(Transfer(1, "bob")), "A Transfer in a field of the type Deposit"),
-        (holder(Sequence[int])((1,)), "is read back as a list"),
+        (holder(Deposit)(Transfer(1, "bob")), "a Transfer would be read back as a Deposit"),
     ],
 )
-def test_a_value_that_is_not_read_back_equal_is_logged_once(written, message, caplog):
-    losses.report.cache_clear()
-    assert again(written) != written != again(written)
-    [logged] = caplog.messages
-    assert message in logged
+def test_a_value_that_is_not_read_back_equal_is_not_put(written, message):
+    assert again(written) != written
+    with pytest.raises(NotAnAttribute, match=message):
+        item_of(written)

@@ -13,8 +13,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 import trinamo.testing
-from trinamo.client import Converter, Key, NotAnAttribute, Set, connect, formats
-from trinamo.client.codec import losses
+from trinamo.client import CannotLoad, Converter, Key, NotAnAttribute, Set, connect, formats
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.places import storing
 
@@ -141,10 +141,11 @@ class Part:
         return {KINDS[self.kind][0]: self.converter} if self.place == place else {}
 
     def may_be_rejected(self, style):
-        """Whether the manual says that the converter cannot run here."""
+        """Whether the manual says that the converter cannot run here, or that a read would not restore the value."""
         is_dumped = style in MARKS.keys() - {"after"} and "model" in self.form
         is_twice = self.kind == "same type" and not self.strict
-        return style == "other type" or (is_dumped and (self.place == "field" or is_twice))
+        is_1970 = self.kind == "time" and not self.strict and 2 * 10**4 < self.number <= 2 * 10**7
+        return style == "other type" or (is_dumped if self.place == "field" else is_twice or is_1970)
 
 
 def make_object(style, parts):
@@ -155,23 +156,15 @@ def make_object(style, parts):
 
 def check(style, parts):
     check_round_trip(style, parts)
-    losses.report.cache_clear()
-    try:
-        check_round_trip(style, [attrs.evolve(part, strict=False) for part in parts])
-    except AssertionError:  # without strict, these keep the forms of earlier releases, and are logged
-        on_table = [part for part in parts if part.place == "table"]
-        is_twice = any(part.kind == "same type" for part in on_table)
-        is_1970 = any(part.kind == "time" and 2 * 10**4 < part.number <= 2 * 10**7 for part in on_table)
-        assert style == "other type" or is_twice or is_1970, parts
-        assert losses.report.cache_info().currsize, parts
+    check_round_trip(style, [attrs.evolve(part, strict=False) for part in parts])
 
 
 def check_round_trip(style, parts):
     obj = make_object(style, parts)
     codec = Codec(converters={cls: each for part in parts for cls, each in part.converters("table").items()})
     try:
-        item = storing(codec.item, obj)
-    except NotAnAttribute:
+        item = ItemRequests("t", codec=codec).for_put(obj).request["Item"]
+    except (NotAnAttribute, CannotLoad):
         assert any(part.may_be_rejected(style) for part in parts), parts
         return
     found = codec.loader(type(obj))(item)
@@ -253,4 +246,4 @@ def test_a_converter_of_text_leaves_the_keys_of_a_dict_alone(converter):
 def test_an_output_that_the_table_would_convert_for_good_is_not_stored():
     obj = make_object("other type", [Part("mills", "list", "field")])
     with pytest.raises(NotAnAttribute, match="replaces its converter"):
-        storing(Codec(converters={str: Converter(seal, unseal)}).item, obj)
+        storing(Codec(converters={str: Converter(seal, unseal, strict=True)}).item, obj)

@@ -1,4 +1,4 @@
-"""Programs with converters store and read what they did in 0.9.0, which wrote these items."""
+"""Programs with converters read and find the items that 0.9.0 wrote."""
 
 import enum
 import zlib
@@ -50,10 +50,10 @@ PROGRAMS = {
 
 
 @pytest.mark.parametrize("name", PROGRAMS)
-def test_a_program_stores_and_reads_the_same(name):
+def test_a_program_finds_and_reads_the_same(name):
     converters, hint, value, stored, found = PROGRAMS[name]
     codec, cls = Codec(converters=converters), pydantic.create_model("Row", cell=(hint, ...))
-    assert storing(codec.item, cls.model_construct(cell=value)) == {"cell": stored}
+    assert codec.item(cls.model_construct(cell=value)) == {"cell": stored}
     if found is not None:
         assert codec.loader(cls)({"cell": stored}).cell == found
 

@@ -45,13 +45,13 @@ def test_a_put_of_a_partial_object_erases_nothing(place, slots, way):
         parcels = await parcels_of(stage, cls)
         await parcels.batch_put([cls("heavy", "north", 900), cls("light", "north")])
         heavy, light = await parcels.index("depots", partial=True).query(depot="north").all()
-        for obj in heavy, replace(heavy, depot="south"):
+        for obj in heavy, replace(heavy, depot="south"), replace(heavy, grams=heavy.grams + 5):
             with pytest.raises(PartialObject, match="erase its stored grams"):
                 await put(obj)
             assert await parcels.get(heavy) == cls("heavy", "north", 900)
         # These lose nothing, or replace the item on purpose.
         whole = await parcels.get(heavy)
-        for obj in light, replace(whole, grams=0), replace(heavy, grams=5), cls("heavy", "west"):
+        for obj in light, replace(whole, grams=0), cls("heavy", "west"):
             await put(obj)
             assert await parcels.get(obj) == obj
 

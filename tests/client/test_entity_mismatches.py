@@ -1,4 +1,4 @@
-"""Entities in tables that other code wrote: `verify`, the log, key formats, kept attributes and `Schema`."""
+"""Entities in tables that other code wrote: `verify`, key formats, kept attributes and `Schema`."""
 
 from dataclasses import dataclass, field, make_dataclass, replace
 from datetime import UTC, datetime
@@ -10,7 +10,6 @@ import pytest
 
 from client.stage import Place, everywhere
 from trinamo.client import CannotLoad, Key, Schema, Set, Sparse, formats
-from trinamo.client.codec import losses
 from trinamo.client.entities.verification import MISMATCHES_MAX
 
 NOON = datetime(2026, 5, 4, 12, 0, 0, 250_000, tzinfo=UTC)
@@ -19,7 +18,6 @@ KEY = {"pk": "SHELF#{shelf}", "sk": "BOOK#{title}"}
 
 @pytest.fixture
 def place(thread_cluster):
-    losses.report.cache_clear()
     return Place("asyncio", "tcp", thread_cluster)
 
 
@@ -134,27 +132,6 @@ def test_verify_names_the_format_of_a_value(place, hint, held, name):
         assert [each.fix for each in (await rows.verify()).mismatches] == [f"annotate v with formats.{name}"]
 
     place.run(scenario)
-
-
-def test_reads_log_each_mismatch_once_and_without_values(place, caplog):
-    async def scenario(stage):
-        table = await library(stage)
-        books = table.entity(Book, key=KEY, indexes={"long": {"gpk": "ALL", "gsk": "{pages}"}})
-        await books.put(Book("top", "a", 7))
-        [own] = await table.scan().all()
-        await table.put(stored("a") | {"sk": "BOOK#a#LOAN#1"})
-        await books.scan().all()
-        assert not caplog.messages
-        await table.batch_put([own | stored("b", gsk="007"), own | stored("c", pin="secret"), stored("d#")])
-        for _ in range(2):
-            assert len(await books.query(shelf="top").all()) == 3
-
-    place.run(scenario)
-    skipped, key, dropped = caplog.messages
-    assert "{title:rest}" in skipped
-    assert "{pages:03d}" in key
-    assert "drop 'pin'" in dropped
-    assert "secret" not in caplog.text
 
 
 @everywhere

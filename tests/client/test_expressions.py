@@ -7,7 +7,7 @@ import pytest
 from boto3.dynamodb import conditions
 
 from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Path, Raw, Remove, Set
-from trinamo.client.names import Names
+from trinamo.client.names import Names, update_text
 
 A, B = Attr("a"), Attr("b")
 
@@ -67,16 +67,16 @@ def test_an_update_has_one_clause_for_each_kind_of_change() -> None:
         Add("o", 6),
         Set("p", 1 + A),
     ]
-    assert names.update(changes) == (
+    assert update_text(names.actions(changes)) == (
         "SET #n0 = :v0, #n3 = #n0 - #n1, #n5 = list_append(if_not_exists(#n0, :v2), :v3),"
         " #n6 = list_append(:v4, #n0), #n9 = :v7 + #n0 REMOVE #n1, #n2[0] ADD #n4 :v1, #n8 :v6 DELETE #n7 :v5"
     )
-    assert names.update(["SET x = :x"]) == "SET x = :x"
+    assert update_text(names.actions(["SET x = :x"])) == "SET x = :x"
 
 
 def test_expressions_of_one_request_share_their_placeholders() -> None:
     names = Names()
-    assert names.update([Set("a", 1)]) == "SET #n0 = :v0"
+    assert update_text(names.actions([Set("a", 1)])) == "SET #n0 = :v0"
     assert names.condition((A == 1) & (B == 1)) == "#n0 = :v1 AND #n1 = :v2"
     assert names.projection(["b", "c.a"]) == "#n1, #n2.#n0"
     assert names.parameters() == {
@@ -144,4 +144,4 @@ def test_what_is_no_condition_is_rejected_with_an_example(wrong: Any, name: str)
 @pytest.mark.parametrize(("wrong", "name"), [({"a": 1}, "dict"), ([Set("a", 1)], "list")])
 def test_what_is_no_change_is_rejected_with_an_example(wrong: Any, name: str) -> None:
     with pytest.raises(TypeError, match=rf'Set\("qty", 1\) .* from trinamo.client, not {name}$'):
-        Names().update([Add("b", 1), wrong])
+        Names().actions([Add("b", 1), wrong])

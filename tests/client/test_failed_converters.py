@@ -12,17 +12,12 @@ import pytest
 
 from client.test_converter_round_trips import Early
 from trinamo.client import CannotLoad, Converter, NotAnAttribute, formats
-from trinamo.client.codec import losses
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.places import storing
 
 EARLY = pydantic.BeforeValidator(lambda it: it)
 PLACES = ["field", "table", "list", "nested", "early nested", "dumped", "union", "attrs"]
-
-
-@pytest.fixture(autouse=True)
-def _forget_log_lines():
-    losses.report.cache_clear()
 
 
 class WrongKey(Exception):
@@ -80,15 +75,13 @@ def stored(place, vault, **options):
 
 
 @pytest.mark.parametrize("place", PLACES)
-def test_a_wrong_key_is_logged_once_without_the_value(place, caplog):
+def test_a_wrong_key_raises_without_the_value(place):
     obj, load, item, _ = stored(place, vault := Vault())
     assert load(item) == obj
-    assert not caplog.messages
     vault.key = "b"
-    assert load(item) == load(item) != obj
-    (message,) = caplog.messages
-    assert "Card.code cannot be read with its converter" in message
-    assert b"orchid".hex() not in message
+    with pytest.raises(CannotLoad, match=r"Card\.code.*as with a wrong key") as caught:
+        load(item)
+    assert b"orchid".hex() not in str(caught.value)
 
 
 @pytest.mark.slow
@@ -115,12 +108,11 @@ def test_an_outage_raises(place):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
-def test_an_old_item_opens_even_without_the_right_to_encrypt(place, caplog):
+def test_an_old_item_opens_even_without_the_right_to_encrypt(place):
     obj, load, item, old = stored(place, vault := Vault())
     assert load(old) == obj
     vault.dump_error = PermissionError
     assert load(old) == load(item) == obj
-    assert "orchid" not in caplog.text
 
 
 def test_a_dump_that_keeps_its_own_output_is_loaded():
@@ -194,7 +186,7 @@ def test_an_overridden_dump_replaces_the_format_of_its_table():
 
 @pytest.mark.parametrize("strict", [False, True])
 @pytest.mark.parametrize("form", ["text", "list", "class"])
-def test_another_member_of_a_union_never_hides_a_wrong_key(form, strict, caplog):
+def test_another_member_of_a_union_never_hides_a_wrong_key(form, strict):
     vault = Vault()
     sealed = Annotated[str, Converter(vault.dump, vault.load, strict=strict)]
     one, other = (dataclasses.make_dataclass("Pin", [("code", each)]) for each in (sealed, str))
@@ -207,17 +199,11 @@ def test_another_member_of_a_union_never_hides_a_wrong_key(form, strict, caplog)
         item, load = storing(Codec().item, cls(code=value)), Codec().loader(cls)
         assert load(item).code == value
         vault.key += "b"
-        if strict:
-            with pytest.raises(CannotLoad):
-                load(item)
-        else:
-            losses.report.cache_clear()
-            caplog.clear()
-            assert load(item).code != value
-            assert "wrong key" in caplog.text
+        with pytest.raises(CannotLoad):
+            load(item)
 
 
-def test_the_other_members_beside_a_strict_converter_are_read(caplog):
+def test_the_other_members_beside_a_strict_converter_are_read():
     vault = Vault()
     sealed = Annotated[str, Converter(vault.dump, vault.load, strict=True)]
     secret = dataclasses.make_dataclass("Secret", [("code", sealed), ("kind", Literal["secret"])])
@@ -226,14 +212,13 @@ def test_the_other_members_beside_a_strict_converter_are_read(caplog):
     cls = dataclasses.make_dataclass("Card", [("code", sealed | int | bytes | date)])
     for value in "a", 1, b"a", date(2031, 5, 6):
         assert Codec().loader(cls)(storing(Codec().item, cls(value))).code == value
-    assert not caplog.messages
 
 
 @pytest.mark.parametrize("base", [None, Early])
-def test_a_converted_output_of_a_serializer_is_never_silent(base, caplog):
+def test_a_converted_output_of_a_serializer_is_rejected(base):
     obj = model(Annotated[Decimal, pydantic.PlainSerializer(int)], base)(code=3)
     doubled = Converter(lambda it: it * 2, lambda it: it // 2)
-    assert storing(Codec(converters={int: doubled}).item, obj) == {"code": {"N": "6"}}
-    assert "Card.code changes the type" in caplog.text
+    with pytest.raises(NotAnAttribute, match="changes the type"):
+        ItemRequests("t", codec=Codec(converters={int: doubled})).for_put(obj)
     with pytest.raises(NotAnAttribute, match="Nothing was sent"):
         storing(Codec(converters={int: attrs.evolve(doubled, strict=True)}).item, obj)

@@ -25,7 +25,6 @@ from trinamo.client import (
     Remove,
     Set,
 )
-from trinamo.client.codec import losses
 
 NOON = datetime(2040, 5, 4, 12, tzinfo=UTC)
 Short = Annotated[str, pydantic.StringConstraints(max_length=3, to_lower=True)]
@@ -34,7 +33,6 @@ Seconds = Annotated[datetime, pydantic.PlainSerializer(lambda at: int(at.timesta
 
 @pytest.fixture
 def place(thread_cluster):
-    losses.report.cache_clear()
     return Place("asyncio", "tcp", thread_cluster)
 
 
@@ -234,17 +232,26 @@ async def test_stored_forms_are_accepted_as_values(stage):
     await paints.delete(paint, condition=(Attr("code") == "7") & (Attr("code") == "c-7"))
 
 
-def test_what_cannot_follow_the_class_is_logged(place, caplog):
+def test_an_update_by_key_runs_a_validator_that_needs_other_fields(place):
     async def scenario(stage):
         table, paints = await entity_of(stage, Paint)
         await paints.update({"id": "1"}, Set("twin", "1"), upsert=True)
-        assert "validator of Paint.twin" in caplog.text
+        with pytest.raises(CannotLoad, match="rejects this update"):
+            await paints.update({"id": "2"}, Set("twin", "1"), upsert=True)
+        with pytest.raises(CannotLoad, match="rejects this update"):
+            await table.update({"pk": "ID#1"}, Set("twin", "2"), into=Paint)
+        assert await paints.scan(consistent=True).all() == [Paint(id="1")]
+
+    place.run(scenario)
+
+
+def test_a_table_takes_the_python_name_of_an_aliased_field(place):
+    async def scenario(stage):
         table, entity = await entity_of(stage, Modeled)
         key = entity.key(await entity.put(Modeled(id="1", name="b")))
-        assert (await table.update(key, Remove("name"), into=Modeled)).name == "b"
-        assert "Modeled.name is stored as Name" in caplog.text
-        await stage.db.table(table.name).update(key, Set("at", NOON))
-        assert "Modeled.at in another form" in caplog.text
+        assert (
+            await table.update(key, Remove("name"), condition=Attr("name") == "b", into=Modeled)
+        ).name == "a"
 
     place.run(scenario)
 
@@ -272,7 +279,7 @@ async def test_the_field_for_undeclared_attributes_is_no_attribute(stage):
         await readings.update({"id": "1"}, Set("others", {"a": 1}), upsert=True)
 
 
-def test_another_field_that_the_constructor_would_change_is_logged(place, caplog):
+def test_another_field_that_the_constructor_would_change_is_stored(place):
     @dataclass
     class Page:
         id: str
@@ -283,11 +290,11 @@ def test_another_field_that_the_constructor_would_change_is_logged(place, caplog
             self.slug = self.title.lower()
 
     async def scenario(stage):
-        _, pages = await entity_of(stage, Page)
+        table, pages = await entity_of(stage, Page)
         await pages.update(await pages.put(Page("1", "A")), Set("title", "B"))
+        assert (await table.get({"pk": "ID#1"}, consistent=True))["slug"] == "b"
 
     place.run(scenario)
-    assert "Page.slug" in caplog.text
 
 
 class Invoice(pydantic.BaseModel):
@@ -374,17 +381,23 @@ def test_an_update_repairs_an_unreadable_item(place):
     place.run(scenario)
 
 
-def test_a_key_attribute_that_a_validator_changes_is_logged(place, caplog):
+def test_a_key_attribute_that_a_validator_changes_is_read_as_given_and_never_written(place):
     async def scenario(stage):
         table = stage.db.table("names")
         await table.create({"id": "S"})
         entity = table.entity(Modeled, key={"id": "{id}"})
         obj = await entity.put(Modeled(id="AB"))
         assert await entity.get(id="ab", consistent=True) == obj
-        assert "Modeled.id" not in caplog.text
         assert await entity.get(id="AB", consistent=True) is None  # as in 0.6.0, it names another item
-        assert await entity.get(id="ab", consistent=True) == obj
-        assert "Modeled.id" in caplog.text
+        for write in (
+            lambda: entity.update({"id": "AB"}, Set("low", 1), upsert=True),
+            lambda: entity.delete(id="AB"),
+            lambda: table.update({"id": "AB"}, Set("low", 1), into=Modeled),
+            lambda: table.batch_delete([{"id": "AB"}], into=Modeled),
+        ):
+            with pytest.raises(ValueError, match=r"Modeled\.id changes this key"):
+                await write()
+        assert await entity.scan(consistent=True).all() == [obj]
 
     place.run(scenario)
 

@@ -7,8 +7,8 @@ import pydantic
 import pytest
 from pydantic import BeforeValidator, Field, PlainSerializer
 
+from client.rendered import write_of
 from trinamo.client import Attr, Converter, NotAnAttribute, Set
-from trinamo.client.calls.item_requests import ItemRequests
 
 
 def sha(value):
@@ -49,15 +49,14 @@ class Guest(pydantic.BaseModel):
     salary: Annotated[int, PlainSerializer(str)]
 
 
-def sent(of=Member, **parts):
-    return list(ItemRequests("t").make(of=of, **parts)["ExpressionAttributeValues"].values())
+def sent(of=Member, changes=(), **parts):
+    return list(write_of(*changes, of=of, **parts)["ExpressionAttributeValues"].values())
 
 
 @pytest.mark.parametrize(("name", "value"), [("password", "tulip"), ("pin", 8271)])
-def test_an_unreadable_digest_is_used_unless_the_class_must_read_the_item(name, value):
+def test_an_unreadable_digest_is_rejected(name, value):
     for write in {"changes": [Set(name, value)]}, {"condition": Attr(name) != value}:
-        assert sent(**write) == [{"S": sha(value)}]
-        for reader in {"returning": "new"}, {"returning": "old"}, {"keys": {"pk"}}:
+        for reader in {"returning": "new"}, {"returning": "old"}, {}:
             with pytest.raises(NotAnAttribute, match=r"make the field accept it.*by_annotation=True"):
                 sent(**write, **reader)
 

@@ -1,6 +1,7 @@
 """Pages read only what they need, and skip nothing after a failure or a cancellation."""
 
 import asyncio
+import base64
 import itertools
 from contextlib import asynccontextmanager
 
@@ -176,3 +177,22 @@ async def test_an_item_that_cannot_be_converted_takes_no_others_with_it(autojump
         for _ in range(2):
             with pytest.raises(CannotLoad):
                 await anext(pages)
+
+
+async def test_the_token_of_an_entity_has_no_key_that_its_filter_hides(autojump_clock):
+    @attrs.define
+    class Visit:
+        user: str
+        at: int
+        rest: int
+
+    async with filled() as (_, table):
+        visits = table.entity(Visit, key={"user": "{user}", "at": "{at}"})
+        results = visits.query(user="ann", filter=Attr("rest") == 3, consistent=True)
+        token, found = None, []
+        while (page := await results.page(1, start=token)).items:
+            found.append(at := page.items[0].at)
+            if (token := page.token) is None:
+                break
+            assert f'{{"N":"{at}"}}' in base64.urlsafe_b64decode(token + "==").decode()
+    assert found == list(range(3, COUNT, 7))

@@ -13,6 +13,7 @@ import trio
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
+from client.rendered import item_of
 from trinamo.client import (
     Add,
     Attr,
@@ -27,7 +28,6 @@ from trinamo.client import (
     connect,
 )
 from trinamo.client.calls.item_requests import ItemRequests
-from trinamo.client.codec import losses
 
 MARK = "tulip"  # in each plain value, so that no escape or abbreviation hides a leak
 
@@ -145,7 +145,7 @@ def calls(db, user, plain):
     for changes in (
         [Set("token", plain), Set("old", [plain]), Set("card", user.card), Add("codes", {plain})],
         [Set("old[0]", plain), Set("card.number", plain), Delete("codes", {plain + "2"})],
-        [Set("old", Attr("old").append([plain])), Set("card", {"number": plain})],
+        [Set("old", Attr("old").append([plain])), Set("card", user.card)],
         [
             Set("card.number", Attr("other").if_missing(plain)),
             Set("old", Attr("other").if_missing([]).append([plain])),
@@ -199,7 +199,6 @@ def test_the_plain_value_is_in_no_request_log_line_or_error(thread_cluster, capl
     @example("", 0)
     def check(text, calls_left):
         thread_cluster.reset()
-        losses.report.cache_clear()
         plain = MARK + text + MARK
         requests, errors = trio.run(use_everywhere, thread_cluster.url, kind, plain, calls_left)
         assert [each for each in [*requests, *map(printed, errors), caplog.text] if MARK in each] == []
@@ -215,7 +214,7 @@ def test_the_plain_value_is_in_no_request_log_line_or_error(thread_cluster, capl
 @pytest.mark.parametrize("kind", MAKERS)
 def test_a_protected_object_is_read_as_it_was_put(kind):
     user, requests = user_with(kind, Vault(), MARK), ItemRequests("t")
-    item = requests.item(user)
+    item = item_of(user)
     assert MARK not in repr(item)
     assert requests.loader(type(user))(item) == user
 
@@ -248,8 +247,8 @@ def test_the_manuals_hash_is_not_hashed_again(kind):
 
     cls = MAKERS[kind]("Login", {"token": Annotated[object, Converter(dump=digest, load=bytes)]})
     requests = ItemRequests("t")
-    item = requests.item(cls(token=MARK))
+    item = item_of(cls(token=MARK))
     assert requests.loader(cls)(item).token == digest(MARK)
-    assert requests.item(requests.loader(cls)(item)) == item
+    assert item_of(requests.loader(cls)(item)) == item
     request = requests.make(condition=Attr("token") == MARK, changes=[Set("token", MARK)], of=cls)
     assert list(request["ExpressionAttributeValues"].values()) == [item["token"]] * 2

@@ -1,6 +1,6 @@
 """What is written is read back equal, for generated classes."""
 
-import logging.handlers
+import re
 
 import orjson
 import pytest
@@ -8,8 +8,8 @@ import trio
 from hypothesis import HealthCheck, given, settings
 
 from client.generated_classes import CONVERTERS, classes
-from trinamo.client import Attr, Set, connect
-from trinamo.client.codec import losses
+from trinamo.client import Attr, NotAnAttribute, Set, connect
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
 
 
@@ -18,15 +18,16 @@ def objects():
 
 
 def is_unambiguous(written):
-    """Return False if the client logs that two plain members of a union share a form. `test_releases` has those cases."""
-    logged, logger = logging.handlers.BufferingHandler(1_000), logging.getLogger("trinamo.client")
-    losses.report.cache_clear()
-    logger.addHandler(logged)
+    """Return False if a put rejects the object, as when two plain members of a union share a form."""
     try:
-        Codec(floats=True, converters=CONVERTERS).item(written)
-    finally:
-        logger.removeHandler(logged)
-    return not any("the same stored form" in record.getMessage() for record in logged.buffer)
+        ItemRequests("t", codec=Codec(floats=True, converters=CONVERTERS)).for_put(written)
+    except NotAnAttribute as error:
+        if not re.search(
+            "whose stored forms differ|DynamoDB has no empty set|would be read back as one", str(error)
+        ):
+            raise
+        return False
+    return True
 
 
 @pytest.mark.slow

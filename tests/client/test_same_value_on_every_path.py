@@ -81,23 +81,11 @@ FIELDS = KEY_FIELDS | {
     "ambiguous union": (str | UUID, uuid, {}),
 }
 
-_BY_OWN_TYPE = "An entry without a converter or EpochSeconds is stored by its own type."
 _LEFT_OUT = "None is left out, so that `missing()` holds."
-_OTHER_CLASSES = (
-    "A table's `== None` tests only NULL, because the items of other classes also lack the attribute."
-)
 # All differences from the rule, by field, write and check. Each of them must occur.
 EXCEPTIONS = {
-    ("OmitNone", "put of a mapping", "form"): _BY_OWN_TYPE,
-    ("empty set", "put of a mapping", "accepted"): _BY_OWN_TYPE,
-    **{
-        ("ambiguous union", "put of a mapping", check): _BY_OWN_TYPE
-        for check in ("form", "read", "table's filter", "entity's filter")
-    },
     ("None", "Remove", "form"): _LEFT_OUT,
     ("None", "upsert of the default", "form"): _LEFT_OUT,
-    ("None", "Remove", "table's filter"): _OTHER_CLASSES,
-    ("None", "upsert of the default", "table's filter"): _OTHER_CLASSES,
 }
 KEY = {"id": "k"}
 
@@ -120,7 +108,7 @@ def writes_of(db, table, entity, obj):
 
     writes = {
         "put": lambda: table.put(obj),
-        "put of a mapping": lambda: table.put({**KEY, "value": obj.value}, into=cls),
+        "put of a mapping": lambda: table.put({**KEY, "value": obj.value}, of=cls),
         "batch": lambda: table.batch_put([obj]),
         "update": lambda: table.update(KEY, change, into=cls),
         "put in a transaction": lambda: transact("put", table, obj),

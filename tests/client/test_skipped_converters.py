@@ -7,9 +7,9 @@ from typing import Annotated
 import pydantic
 import pytest
 
-from trinamo.client import Attr, Converter, NotAnAttribute, Set
+from client.rendered import item_of
+from trinamo.client import Converter, NotAnAttribute, Set
 from trinamo.client.calls.item_requests import ItemRequests
-from trinamo.client.codec import losses
 from trinamo.client.values import to_item
 
 SEALED = Converter(lambda it: str(it).encode(), bytes.decode)
@@ -20,11 +20,6 @@ EARLY = pydantic.BeforeValidator(lambda it: it)
 URL = "https://example.com/"
 PLACES = ["validator", "serializer", "union", "url"]
 requests = ItemRequests("t")
-
-
-@pytest.fixture(autouse=True)
-def _forget_log_lines():
-    losses.report.cache_clear()
 
 
 class WithSerializer(pydantic.BaseModel):
@@ -47,7 +42,7 @@ def holder(place, hint, value):
         "url": (model(tuple[pydantic.HttpUrl, hint]), [URL, value]),
         "root": (model(pydantic.RootModel[hint], WithSerializer), value),
     }[place]
-    return cls(part=part), requests.item({"part": part})
+    return cls(part=part), item_of({"part": part})
 
 
 @pytest.mark.parametrize("place", [*PLACES, "root"])
@@ -55,7 +50,7 @@ def test_a_secret_is_read_but_not_stored(place):
     obj, old = holder(place, Annotated[str, SEALED], "tulip")
     assert requests.loader(type(obj))(old) == obj
     with pytest.raises(NotAnAttribute, match="rewrite its items") as of_put:
-        requests.item(obj)
+        item_of(obj)
     with pytest.raises(NotAnAttribute, match="rewrite its items") as of_update:
         requests.make(changes=[Set("part", obj.part)], of=type(obj))
     with pytest.raises(NotAnAttribute, match="rewrite its items"):
@@ -65,21 +60,20 @@ def test_a_secret_is_read_but_not_stored(place):
 
 @pytest.mark.parametrize("place", PLACES)
 @pytest.mark.parametrize(("hint", "value"), [(Cents, 12), (Tags, ["a", "b"])])
-def test_a_harmless_value_keeps_its_form(place, hint, value, caplog):
+def test_a_harmless_value_keeps_its_form(place, hint, value):
     obj, old = holder(place, hint, value)
     assert requests.loader(type(obj))(old) == obj
-    assert requests.item(obj) == old
-    assert "The converters in Holder.part cannot run" in caplog.text
+    assert item_of(obj) == old
 
 
 def test_a_long_time_is_no_digest():
     obj, old = holder("validator", Iso, datetime(2020, 1, 2, 3, 4, 5, 6, UTC))
-    assert requests.item(obj) == old
+    assert item_of(obj) == old
 
 
 def test_a_value_that_a_read_would_change_is_not_stored():
     with pytest.raises(NotAnAttribute, match="a read would change"):
-        requests.item(holder("root", Cents, 12)[0])
+        item_of(holder("root", Cents, 12)[0])
 
 
 @pytest.mark.parametrize(
@@ -89,13 +83,13 @@ def test_a_secret_key_finds_its_old_item_and_makes_no_second_one(hint, value):
     cls = dataclasses.make_dataclass("User", [("pk", Annotated[hint, SEALED])])
     assert requests.key({"pk": value}, cls) == {"pk": {"S": str(value)}}
     with pytest.raises(NotAnAttribute, match=f"Annotate the field as {type(value).__name__}"):
-        requests.item(cls(value))
+        item_of(cls(value))
 
 
 def test_a_harmless_key_stays():
     email = Annotated[pydantic.EmailStr, Converter(str.lower, str)]
     cls = dataclasses.make_dataclass("User", [("pk", email)])
-    assert requests.item(cls("Ann@example.com")) == {"pk": {"S": "Ann@example.com"}}
+    assert item_of(cls("Ann@example.com")) == {"pk": {"S": "Ann@example.com"}}
 
 
 def test_a_validator_still_migrates_the_stored_form():
@@ -111,11 +105,5 @@ def test_a_validator_still_migrates_the_stored_form():
         def rename(cls, value):
             return {"city": value.get("town"), **value} if isinstance(value, dict) else value
 
-    old = requests.item({"address": {"since": "2020-01-01T00:00:00+00:00", "town": "Oslo"}})
+    old = item_of({"address": {"since": "2020-01-01T00:00:00+00:00", "town": "Oslo"}})
     assert requests.loader(User)(old).address.city == "Oslo"
-
-
-def test_a_comparison_that_misses_old_items_is_logged(caplog):
-    cls = model(model(Tags), WithSerializer)
-    requests.make(filter=Attr("part") == cls(part={"part": ["a"]}).part, of=cls)
-    assert "misses the items that a release before 0.9.0 has put" in caplog.text

@@ -1,9 +1,11 @@
-"""A slip in a call is rejected before anything is written, or is logged with its line if a correct program can make it."""
+"""A slip in a call is rejected before anything is written."""
 
 import contextlib
 import enum
+import functools
+import operator
 import traceback
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from decimal import Decimal
 from typing import Any
@@ -13,10 +15,12 @@ import pydantic
 import pytest
 
 import trinamo.testing
+from client.rendered import item_of, write_of
 from trinamo.client import (
     Add,
     Attr,
     CannotLoad,
+    ConditionalCheckFailed,
     Delete,
     Index,
     Key,
@@ -28,7 +32,6 @@ from trinamo.client import (
     connect,
 )
 from trinamo.client.calls.item_requests import ItemRequests
-from trinamo.client.codec import losses
 from trinamo.client.codec.codec import codec_for
 
 KEY = {"id": "fern"}
@@ -74,21 +77,7 @@ class Converting:
 
 
 def request(*changes, of=Plant, returning="new", **parts):
-    return ItemRequests("plants").make(key=KEY, changes=changes, of=of, returning=returning, **parts)
-
-
-@pytest.fixture
-def log(caplog):
-    """Return a function that takes the client's new warnings. Each must name a line of this file."""
-    losses.report.cache_clear()
-
-    def take():
-        messages = [each.message for each in caplog.records if each.name == "trinamo.client"]
-        caplog.clear()
-        assert all(message.startswith(f"{__file__}:") for message in messages), messages
-        return messages
-
-    return take
+    return write_of(*changes, key=KEY, of=of, returning=returning, **parts)
 
 
 @pytest.fixture
@@ -119,9 +108,9 @@ def table(db):
         lambda it: request(Raw("SET a = :a", values={":a": it})),
         lambda it: request(condition=Attr("notes") != [it]),
         lambda it: ItemRequests("plants").key({"id": it}),
-        lambda it: ItemRequests("plants").item(it),
-        lambda it: ItemRequests("plants").item(Plant("fern", it)),
-        lambda it: ItemRequests("plants").item(PlantModel(id="fern", pots=1, notes={"k": it})),
+        lambda it: item_of(it),
+        lambda it: item_of(Plant("fern", it)),
+        lambda it: item_of(PlantModel(id="fern", pots=1, notes={"k": it})),
     ],
 )
 def test_an_expression_is_no_value(call, expression):
@@ -146,17 +135,18 @@ def test_a_field_that_is_declared_as_an_attr_still_stores_it():
 
 
 @pytest.mark.parametrize("operand", [Attr("a"), Key("a"), Attr("a") + 1, Attr("a").size()])
-def test_a_truth_test_is_logged_once_for_each_line(log, operand):
-    assert [bool(operand) for _ in range(3)] == [True] * 3
-    assert (not operand) is False
-    assert len(set(messages := log())) == len(messages) == 2
+def test_python_cannot_see_the_value_of_an_attr(operand):
+    with pytest.raises(TypeError, match="test `is not None`"):
+        bool(operand)
+    with pytest.raises(TypeError, match="an f-string cannot see"):
+        Set("notes", {"log": [f"row {operand}"]})
+    assert f"{operand!r}" == repr(operand)
 
 
-def test_python_does_not_compute_with_an_attr_in_silence(log):
-    assert Attr("pots") + 1 != 5
-    assert "never equals" in log()[0]
-    request(Set("bed", f"row {Attr('pots')}"))
-    assert "text of an Attr" in log()[0]
+def test_a_sum_is_not_compared():
+    for compare in operator.eq, operator.ne:
+        with pytest.raises(TypeError, match="Compare the Attr itself"):
+            compare(Attr("pots") + 1, 5)
 
 
 def test_is_in_takes_no_lone_string():
@@ -190,16 +180,14 @@ def test_is_in_takes_no_lone_string():
         (Remove("pots"), PlantModel),
     ],
 )
-def test_an_unreadable_update_is_rejected_if_it_is_read_back_and_otherwise_logged(log, change, cls):
-    with pytest.raises(CannotLoad, match=rf"^{cls.__name__}\."):
-        request(change, of=cls)
-    request(change, of=cls, returning="old")
-    assert log() == []
-    request(change, of=cls, returning=None)
-    assert "cannot read the item" in log()[0]
+def test_an_unreadable_update_is_rejected_unless_the_class_describes_the_old_item(change, cls):
+    for returning in "new", None:
+        with pytest.raises(CannotLoad, match=rf"^{cls.__name__}\."):
+            request(change, of=cls, returning=returning)
+    assert request(change, of=cls, returning="old")["ReturnValues"] == "ALL_OLD"
 
 
-def test_updates_that_the_class_can_read_are_silent(log):
+def test_updates_that_the_class_can_read_are_sent():
     @dataclass
     class Parsing:
         sown: datetime
@@ -222,8 +210,7 @@ def test_updates_that_the_class_can_read_are_silent(log):
         request(Add("pots", Decimal("0.5")), of=Rounding, returning=returning)
         request(Add("pots", -1), Remove("bed"), of=PlantModel, returning=returning)
         request(Set("pots", Attr("price") + Decimal("0.5")), Remove("soil", "other"), returning=returning)
-    ItemRequests("plants").item(Plant("fern", 1, soil=Soil(7), labels={"a"}))
-    assert log() == []
+    assert item_of(Plant("fern", 1, soil=Soil(7), labels={"a"}))["soil"] == {"M": {"ph": {"N": "7"}}}
 
 
 async def test_an_entity_adds_no_fraction_to_a_whole_number(autojump_clock, db, table):
@@ -237,18 +224,26 @@ async def test_an_entity_adds_no_fraction_to_a_whole_number(autojump_clock, db, 
     assert await table.get(KEY, consistent=True) == ITEM
 
 
-async def test_a_put_that_its_class_cannot_read_is_logged_without_the_value(autojump_clock, db, table, log):
-    bad = Plant("moss", 1, stage="secret")
-    await table.put(bad)
-    await table.batch_put([bad])
-    await table.put({"id": "moss", "pots": 1, "stage": "secret"}, into=Plant)
-    await table.entity(Plant, key={"id": "{id}"}).batch_put([bad])
-    async with db.transaction() as t:
-        t.put(table, bad)
-    assert ["Plant.stage" in each and "secret" not in each for each in log()] == [True] * 5
+async def test_a_put_that_its_class_cannot_read_is_rejected(autojump_clock, db, table):
+    bad = Plant("moss", 1, stage="gone")
+
+    async def transact():
+        async with db.transaction() as t:
+            t.put(table, bad)
+
+    for call in (
+        lambda: table.put(bad),
+        lambda: table.batch_put([Plant("ivy", 1), bad]),
+        lambda: table.put({"id": "moss", "pots": 1, "stage": "gone"}, into=Plant),
+        lambda: table.entity(Plant, key={"id": "{id}"}).batch_put([bad]),
+        transact,
+    ):
+        with pytest.raises(CannotLoad, match=r"(?s)Plant\.stage.*Nothing was written"):
+            await call()
+    assert await table.scan().all() == [ITEM]
 
 
-async def test_an_error_after_a_successful_write_says_so(autojump_clock, table, log):
+async def test_an_error_after_a_successful_write_says_so(autojump_clock, table):
     plants = table.entity(Plant, key={"id": "{id}"})
     await table.put({**ITEM, "stage": "unknown"})
     for call in (
@@ -259,60 +254,13 @@ async def test_an_error_after_a_successful_write_says_so(autojump_clock, table, 
         with pytest.raises(CannotLoad) as caught:
             await call()
         assert "the write succeeded" in "".join(traceback.format_exception(caught.value))
-    assert "succeeded" in log()[0]
     with pytest.raises(ValidationError) as caught:
         await table.batch_put([*({"id": str(number)} for number in range(25)), {"name": "no key"}])
     assert "25 of the batch's 26 writes succeeded" in "".join(traceback.format_exception(caught.value))
 
 
-async def test_a_put_of_an_object_from_a_projection_is_logged(autojump_clock, db, table, log):
-    [part] = await table.query(Key("bed") == "north", index="beds", into=Plant).all()
-    [whole] = await table.scan(index="whole", into=Plant).all()
-    named = await table.get(KEY, attributes=["id", "pots"], into=Plant, consistent=True)
-    await table.put(whole)
-    await table.put(Plant("moss", 1))
-    assert log() == []
-    await table.put(replace(part, bed="south"))
-    await table.batch_put([named])
-    async with db.transaction() as t:
-        t.put("plants", part)
-    assert ["did not return" in each and "waterings" in each for each in log()] == [True] * 3
-
-
-async def test_a_field_that_a_put_leaves_out_is_no_sign_of_a_projection(autojump_clock, log):
-    @dataclass
-    class Labeled:
-        id: str
-        bed: str
-        labels: set[str] = field(default_factory=set)
-
-    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db, connect(cluster) as other:
-        indexes = [Index("beds", {"bed": "S"}, "keys"), Index("whole", {"bed": "S"})]
-        described, unknown = db.table("plants"), other.table("plants")
-        await described.create({"id": "S"}, indexes=indexes)
-        await described.put(Labeled("fern", "north"))
-        [whole] = await unknown.scan(index="whole", into=Labeled).all()
-        await unknown.put(replace(whole, labels={"shade"}))
-        assert log() == []
-        [part] = await described.scan(index="beds", into=Labeled).all()
-        await described.put(part)
-        assert "did not return labels" in log()[0]
-        [older] = await unknown.scan(index="whole", into=PlantWithDefaults).all()
-        await unknown.put(older)
-        [warning] = log()
-        assert "call describe()" in warning
-        assert "Unless the index projects these attributes, a put can replace" in warning
-
-
-@dataclass
-class PlantWithDefaults:
-    id: str
-    bed: str
-    pots: int = 0
-
-
 @pytest.mark.parametrize(
-    ("condition", "is_logged"),
+    ("condition", "is_rejected"),
     [
         (Attr("pots") != "4", True),
         (Attr("bed") != ["north", "south"], True),
@@ -324,38 +272,25 @@ class PlantWithDefaults:
         (Attr("pots") == "4", False),
     ],
 )
-async def test_a_guard_that_excludes_a_value_of_another_type_is_logged(
-    autojump_clock, db, table, log, condition, is_logged
+async def test_a_guard_that_excludes_a_value_of_another_type_is_rejected(
+    autojump_clock, table, condition, is_rejected
 ):
-    with contextlib.suppress(ZeroDivisionError):
-        async with db.transaction() as t:
-            t.delete(table.entity(Plant, key={"id": "{id}"}), KEY, condition=condition)
-            t.delete(table, KEY, condition=condition, of=Plant)
-            raise ZeroDivisionError
-    assert ["cannot hold" in each for each in log()] == [True, True] * is_logged
+    for delete in table.entity(Plant, key={"id": "{id}"}).delete, functools.partial(table.delete, into=Plant):
+        rejection = pytest.raises(ValueError, match="cannot hold")
+        with rejection if is_rejected else contextlib.suppress(ConditionalCheckFailed):
+            await delete({"id": "none"}, condition=condition)
 
 
-async def test_a_copy_that_changes_a_field_outside_the_index_is_logged(autojump_clock, table, log):
-    @dataclass
-    class Watered:
-        id: str
-        bed: str
-        pots: int
-        waterings: list[int] = field(default_factory=list)
-
-    indexes = {"beds": {"bed": "{bed}", "pots": "{pots}"}}
-    plants = table.entity(Watered, key={"id": "{id}"}, indexes=indexes)
-    [part] = await plants.index("beds", partial=True).query(bed="north").all()
-    await plants.put(replace(part, waterings=[*part.waterings, 2]))
-    assert "replaces Watered.waterings" in log()[0]
+async def test_a_guard_of_a_model_excludes_no_value_of_another_type(autojump_clock, table):
+    with pytest.raises(ValueError, match=r"PlantModel\.bed cannot hold"):
+        await table.delete(KEY, condition=Attr("bed") != ["north", "south"], into=PlantModel)
+    await table.delete(KEY, condition=Attr("pots") != 0, into=PlantModel)  # only a constraint rejects 0
+    assert await table.get(KEY) is None
 
 
 @pytest.mark.parametrize(
     ("condition", "expected"),
     [
-        (Attr("bed") != "north", "excludes the default of Plant.bed"),
-        (~Attr("stage").is_in([Stage.SEED]), "excludes the default of Plant.stage"),
-        (~(Attr("price") < 5), "excludes the default of Plant.price"),
         (Attr("bde") != "south", "'bde', which is not a field of Plant"),
         (Attr("soil.hp").missing(), "'hp', which is not a field of Soil"),
         (Attr("pots") != Attr("post"), "'post'"),
@@ -364,31 +299,15 @@ async def test_a_copy_that_changes_a_field_outside_the_index_is_logged(autojump_
         (Attr("notes.any").missing() & Attr("pk").exists() & (Attr("labels").size() > 0), None),
     ],
 )
-async def test_a_condition_that_a_missing_attribute_passes_is_logged(
-    autojump_clock, db, table, log, condition, expected
-):
-    plants = table.entity(Plant, key={"pk": "P#{id}"})
-    plants.scan(filter=condition)
-    with contextlib.suppress(ZeroDivisionError):
-        async with db.transaction() as t:
-            t.delete(plants, KEY, condition=condition)
-            raise ZeroDivisionError
-    assert [expected in each for each in log()] == ([True, True] if expected else [])
-
-
-async def test_a_batch_that_may_reuse_a_version_is_logged(autojump_clock, table, log):
-    plants = table.entity(Plant, key={"id": "{id}"}, version="version")
-    await plants.batch_put([Plant("moss", 1)], unchecked=True)
-    assert log() == []
-    await plants.batch_put([Plant("moss", 2, version=1)], unchecked=True)
-    assert "version that was used before" in log()[0]
-
-
-async def test_an_update_without_changes_is_logged(autojump_clock, table, log):
-    await table.update(KEY, condition=Attr("id").exists())
-    assert log() == []
-    assert await table.update({"id": "moss"}) == {"id": "moss"}
-    assert "only its key" in log()[0]
+async def test_an_entity_rejects_a_name_that_is_no_field(autojump_clock, table, condition, expected):
+    plants = table.entity(Plant, key={"id": "{id}"}, indexes={"all": {"pk": "P"}})
+    if expected is None:
+        assert await plants.scan(filter=condition | Raw("attribute_exists(pots)")).count() == 1
+        return
+    with pytest.raises(ValueError, match=expected):
+        plants.scan(filter=condition)
+    with pytest.raises(ValueError, match=expected):
+        await plants.delete(KEY, condition=condition)
 
 
 @pytest.mark.parametrize("cls", [Plant, PlantModel])
@@ -429,10 +348,10 @@ async def test_an_upsert_that_only_removes_says_that_it_created_nothing(autojump
     assert await trays.update(KEY, Set("labels", set()), upsert=True) == Tray("fern")
 
 
-async def test_a_put_of_a_list_in_a_set_field_is_logged_and_still_matches(autojump_clock, table, log):
+async def test_a_put_of_a_list_in_a_set_field_still_matches(autojump_clock, table):
     await table.put(Plant("fern", 1, labels=["sun"]))
-    assert "Pass a set" in log()[0]
     await table.delete(KEY, condition=Attr("labels") == ["sun"], into=Plant)
+    assert await table.get(KEY) is None
 
 
 async def test_keys_collide_in_any_order(autojump_clock, table):

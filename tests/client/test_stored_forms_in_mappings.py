@@ -1,9 +1,9 @@
-"""`put(mapping, into=)` converts no stored form again in silence, and skips no strict converter."""
+"""`put(mapping, into=)` converts no stored form again, and skips no converter."""
 
 import itertools
 from dataclasses import field, make_dataclass
 from datetime import UTC, datetime
-from typing import Annotated, TypedDict
+from typing import Annotated
 
 import pydantic
 import pytest
@@ -11,14 +11,13 @@ import pytest
 from client.test_repair_of_stored_values import decrypt, encrypt, repair
 from trinamo.client import (
     Attr,
-    ConditionalCheckFailed,
     Converter,
     EpochSeconds,
     NotAnAttribute,
     Remove,
+    Set,
     connect,
 )
-from trinamo.client.codec import losses
 from trinamo.testing import cluster
 
 pytestmark = pytest.mark.slow
@@ -48,7 +47,6 @@ each_place = pytest.mark.parametrize(("hint", "value"), PLACES.values(), ids=PLA
 
 @pytest.fixture
 async def table():
-    losses.report.cache_clear()
     async with cluster(nodes=1) as running, connect(running) as db:
         await db.table("wallets").create({"id": "S"})
         yield db.table("wallets")
@@ -59,66 +57,33 @@ def wallet(*declaration):
 
 
 @each_place
-async def test_a_value_that_may_be_a_stored_form_is_converted_with_a_warning(
-    autojump_clock, table, caplog, hint, value
+@pytest.mark.parametrize("returning", [None, "old"])
+async def test_a_value_that_may_be_a_stored_form_is_rejected_unless_the_program_says(
+    autojump_clock, table, hint, value, returning
 ):
-    await table.put(KEY | {"value": value}, into=wallet(hint))
+    with pytest.raises(NotAnAttribute, match=r"Wallet\.value: a dict does not show .* of="):
+        await table.put(KEY | {"value": value}, into=wallet(hint), returning=returning)
+    assert await table.get(KEY) is None
+    await table.put(KEY | {"value": value}, of=wallet(hint), returning=returning)
     assert "sealed:4321" in str(await table.get(KEY))
-    assert "converts Wallet.value, even if it is converted already" in caplog.text
 
 
-async def test_a_nested_converter_that_changes_the_type_needs_no_warning(autojump_clock, table, caplog):
+async def test_a_nested_converter_that_changes_the_type_shows_its_form(autojump_clock, table):
     card = make_dataclass(
         "Card", [("pin", Annotated[str, Converter(str.encode, bytes.decode)]), ("bank", str)]
     )
     await table.put(KEY | {"value": {"pin": "1", "bank": "b"}}, into=wallet(card))
     await table.put(await table.get(KEY), into=wallet(card))
     assert (await table.get(KEY, into=wallet(card))).value == card("1", "b")
-    assert not caplog.messages
 
 
-READS = {
-    "get": lambda table: table.client.table("wallets").get(KEY),
-    "scan": lambda table: table.scan().all(),
-    "transaction": lambda table: table.client.transact_get(("wallets", KEY)),
-}
-
-
-@pytest.mark.parametrize("read", READS)
-async def test_a_typed_dict_gets_the_warning_after_a_read_without_a_class(
-    autojump_clock, table, caplog, read
-):
-    class Wallet(TypedDict):
-        id: str
-        value: Sealed
-
-    await table.put(KEY | {"value": "1"}, into=Wallet)
-    await table.put(await table.get(KEY, into=Wallet), into=Wallet)
-    assert not caplog.messages
-    await READS[read](table)
-    await table.put(KEY | {"value": "1"}, into=Wallet)
-    assert "converts Wallet.value" in caplog.text
-
-
-@each_place
-async def test_a_put_that_returns_the_old_item_takes_only_the_stored_form(autojump_clock, table, hint, value):
-    options = {"into": wallet(hint), "returning": "old"}
-    for _ in "without an item", "with an item":
-        with pytest.raises(NotAnAttribute, match=r"Wallet\.value .* nothing was stored"):
-            await table.put(KEY | {"value": value}, **options)
-        assert "1234" not in str(await table.get(KEY))
-        await table.put(KEY | {"value": value}, into=wallet(hint))
-    stored = await table.get(KEY) | {"plan": "free"}
-    with pytest.raises(ConditionalCheckFailed):
-        await table.put(stored, condition=Attr("id").missing(), **options)
-    assert (await table.put(stored, condition="attribute_exists(id)", **options)).id == "a"
-    assert await table.get(KEY) == stored
-
-
-async def test_the_neighbor_of_a_stored_form_may_change(autojump_clock, table):
+async def test_a_dict_for_a_nested_object_is_not_converted_twice(autojump_clock, table):
     await table.put(wallet(Card)("a", Card("1234")))
-    await table.put(KEY | {"value": {"pin": "sealed:4321", "uses": 1}}, into=wallet(Card), returning="old")
-    assert (await table.get(KEY, into=wallet(Card))).value == Card("1234", 1)
+    with pytest.raises(NotAnAttribute, match="a dict does not show"):
+        await table.update(KEY, Set("value", (await table.get(KEY))["value"]), into=wallet(Card))
+    with pytest.raises(NotAnAttribute, match="a dict does not show"):
+        await table.put(wallet(Card)("a", (await table.get(KEY))["value"]))
+    assert (await table.get(KEY, into=wallet(Card))).value == Card("1234")
 
 
 class Renamed(pydantic.BaseModel):
@@ -128,21 +93,21 @@ class Renamed(pydantic.BaseModel):
 
 @pytest.mark.parametrize("into", [Renamed, wallet(str) | wallet(Sealed)], ids=["alias", "union"])
 async def test_no_other_put_skips_a_strict_converter(autojump_clock, table, into):
-    with pytest.raises(NotAnAttribute, match="nothing was stored"):
+    with pytest.raises(NotAnAttribute, match="a dict does not show"):
         await table.put(KEY | {"value": "1234"}, into=into)
     assert await table.get(KEY) is None
 
 
-async def test_a_time_in_a_nested_dict_stays_text_with_a_warning(autojump_clock, table, caplog):
+async def test_a_time_in_a_nested_dict_takes_the_form_of_its_field(autojump_clock, table):
     lease, end = (
         make_dataclass("Lease", [("end", Annotated[datetime, EpochSeconds])]),
         datetime(2030, 1, 1, tzinfo=UTC),
     )
-    await table.put(KEY | {"value": [lease(end)]}, into=wallet(list[lease]))
-    assert not caplog.messages
-    await table.put(KEY | {"value": [{"end": end}]}, into=wallet(list[lease]))
-    assert (await table.get(KEY))["value"][0]["end"].startswith("2030")
-    assert "stores a time in Wallet.value as text" in caplog.text
+    await table.put(KEY | {"value": [{"end": end}]})
+    is_unchanged = Attr("value") == [{"end": end}]
+    for _ in "text", "seconds":
+        await table.put(KEY | {"value": [{"end": end}]}, into=wallet(list[lease]), condition=is_unchanged)
+        assert (await table.get(KEY))["value"] == [{"end": end.timestamp()}]
 
 
 @pytest.mark.parametrize("path", ["id", "value.pin"])
@@ -153,7 +118,7 @@ async def test_the_documented_repair_leaves_one_conversion(autojump_clock, table
         item = {"id": name, "value": {"pin": "1234"}}
         for _ in range(conversions):
             await table.delete({"id": item["id"]})
-            await table.put(item, into=cls)
+            await table.put(item, of=cls)
             item = await table.get({"id": encrypt(item["id"]) if is_key else name})
     for _ in range(2):
         await repair("repair_repeats")(table, path)
@@ -161,12 +126,12 @@ async def test_the_documented_repair_leaves_one_conversion(autojump_clock, table
         assert found == dict.fromkeys("abc", {"pin": "1234"} if is_key else Card("1234"))
 
 
-async def test_a_comparison_with_none_runs_only_a_factory_that_may_give_none(autojump_clock, table):
+async def test_a_comparison_with_none_runs_no_factory_that_may_have_an_effect(autojump_clock, table):
     numbers = itertools.count()
     cases = [
         (int, field(default_factory=numbers.__next__), 0),
         (int | None, field(default_factory=[].pop), 0),
-        (int | None, field(default_factory=lambda: {}.get("user")), 1),
+        (int | None, field(default_factory=numbers.__next__), 0),
         (int, field(default_factory=lambda: None), 1),
         (int, None, 1),
     ]

@@ -8,8 +8,8 @@ import attrs
 import pydantic
 import pytest
 
-from trinamo.client import Converter, formats
-from trinamo.client.codec import losses
+from trinamo.client import Converter, NotAnAttribute, formats
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
 
 
@@ -31,16 +31,15 @@ def test_a_format_reads_the_time_of_another_zone_in_utc():
     assert read(formats.JavaScriptDate, {"S": "2027-01-02T03:00:00+02:00"}).hour == 1
 
 
-def test_a_number_with_two_readings_is_logged_with_a_remedy_that_works(caplog):
-    losses.report.cache_clear()
+def test_a_number_with_two_readings_is_read_as_before_but_never_written():
     stored = {"N": "86400000"}
     assert read(formats.EpochMilliseconds, stored).year == 1972
     assert read(attrs.evolve(formats.EpochMilliseconds, strict=True), stored) == datetime(
         1970, 1, 2, tzinfo=UTC
     )
-    [line] = caplog.messages
-    assert "as seconds since 1970, and the converter as milliseconds" in line
-    assert "attrs.evolve(formats.EpochMilliseconds, strict=True)" in line
+    requests = ItemRequests("t", codec=Codec(converters={datetime: formats.EpochMilliseconds}))
+    with pytest.raises(NotAnAttribute, match=r"Launch\.at: a read would give another value.*strict=True"):
+        requests.for_put(Launch(at=datetime(1970, 1, 2, tzinfo=UTC)))
 
 
 @pytest.mark.parametrize("is_compared", [True, False])

@@ -8,16 +8,26 @@ the rejection differently, the client asks DescribeTable.
 import re
 import weakref
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from trinamo.client.calls.caller import Caller
-from trinamo.client.calls.item_requests import NullWithDefault
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.errors import ClientError, TransactionCanceled, ValidationError
+
+if TYPE_CHECKING:
+    from trinamo.client.codec.records import Field
 
 _REJECTION: Final = re.compile(r"Type mismatch for Index Key (.+?) Expected: [SNB] Actual: NULL")
 _TABLES_MAX: Final = 1_024
 _known: "weakref.WeakKeyDictionary[Caller, dict[str, set[str]]]" = weakref.WeakKeyDictionary()
+
+
+class NullWithDefault(dict[str, Any]):
+    """The None of a field that has a default. Without the attribute, a read returns that default."""
+
+    def __init__(self, field: "Field") -> None:
+        super().__init__(NULL=True)
+        self.field = field
 
 
 async def write(client: Caller, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:

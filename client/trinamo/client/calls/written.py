@@ -3,24 +3,18 @@
 from collections.abc import Callable
 from typing import TypeVar
 
-from trinamo.client.codec import losses
 from trinamo.client.errors import advise
 
 T = TypeVar("T")
 Item = TypeVar("Item")
 
 
-def load_written(table: str, load: Callable[[Item], T], item: Item) -> T:
+def load_written(load: Callable[[Item], T], item: Item) -> T:
     """Return `load(item)`."""
     try:
         return load(item)
     except Exception as error:
         advise(
             error, "the write succeeded, so do not repeat it: only the item that it returned cannot be read"
-        )
-        # The program may catch the error, and take it for a rejection.
-        losses.report_at_caller(
-            f"A write to {table} succeeded, although it raises {type(error).__name__}:"
-            " its class cannot read the returned item."
         )
         raise

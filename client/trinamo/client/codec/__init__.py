@@ -1,4 +1,4 @@
-"""Converts between Python values and DynamoDB's JSON. `codec.Codec` is the entry. Pure, except that `losses` logs.
+"""Converts between Python values and DynamoDB's JSON. `codec.Codec` is the entry. Pure.
 
 Each annotation becomes a `Shape`, which dumps and loads the values of that annotation. A value without an annotation, or
 one that does not match its annotation, is dumped by its runtime type. The same shapes convert items, keys, conditions and updates.

@@ -18,21 +18,53 @@ from trinamo.client.codec.plain import AttributeValue, from_attribute
 from trinamo.client.codec.shape import Shape, Shapes
 
 _TOKEN: Final = re.compile(r"(?!.*://)[\w+/=$.,:-]{32,}", re.ASCII)  # as long as MD5 in hex, and no URL
+_SEPARATORS: Final = re.compile(r"[:$|#;.]")
+_FIELDS: Final = re.compile(r"[\w+/=:$|#;.-]+", re.ASCII)
 _WORD: Final = re.compile(r"[^\W_]+")
 _JSON_ESCAPES: Final = re.compile(r'(?:\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])+')
 _DISTINCT_LENGTH: Final = 8  # a hash may contain a shorter text by chance
+_PREFIX_LENGTH: Final = len("gAAAA")  # as in each token of Fernet
+_DIGEST_BYTES_MIN: Final = 16
 _SECONDS_LENGTH: Final = len("20000101120000")  # formats of a time differ after its seconds
 
 
 def is_digest(value: Any, output: AttributeValue) -> bool:
     """Return whether an output has new bytes or a new long token, as a hash or a ciphertext does."""
+    return _has_new_token(value, from_attribute(output))
+
+
+def _has_new_token(value: Any, output: Any) -> bool:
     given = [_letters(each) for each in _leaves(value)]
     given.append("".join(given))  # a joined list is as long as a token
     times = [each for each in _leaves(value) if isinstance(each, datetime.datetime)]
     given += [f"{each:%Y%m%dt%H%M%S}" for each in times]  # ISO 8601 with microseconds is as long as a token
-    outputs = [each for each in _leaves(from_attribute(output)) if _is_token(each)]
+    outputs = [each for each in _leaves(output) if is_token(each)]
     tokens = [_letters(each) for each in outputs if not _is_joined(each, value)]
     return any(not any(_repeats(token, text) for text in given) for token in tokens)
+
+
+def reject_hashing(label: str, value: Any, changed: Any) -> None:
+    """Raise for a value that its class hashes at each read. Only the plain value would be read back right."""
+    if _has_new_token(value, changed):
+        raise NotAnAttribute(
+            f"the code of {label} hashes each value that it gets, so an update could only store the plain value."
+            " Hash with a Converter. Or hash the value yourself, and write without the class"
+        )
+
+
+def looks_like(stored: str | bytes, output: Any) -> bool:
+    """Return whether a stored value may come from a converter. `output` is what that makes of a short value."""
+    if isinstance(stored, bytes):
+        return isinstance(output, bytes) and len(stored) >= len(output) >= _DIGEST_BYTES_MIN
+    if not isinstance(output, str) or len(stored) < len(output):
+        return False
+    if len(output) >= _DISTINCT_LENGTH and stored[:_PREFIX_LENGTH] == output[:_PREFIX_LENGTH]:
+        return True
+    separators = _SEPARATORS.findall(output)  # as in "v2:nonce:ciphertext"
+    if separators and separators == _SEPARATORS.findall(stored) and _FIELDS.fullmatch(stored):
+        return True
+    # A ciphertext in Base64 has capitals, and a token in hexadecimal digits has none.
+    return is_token(stored) and is_token(output) and stored.islower() == output.islower()
 
 
 def hides_text(shape: Shape, value: Any, output: AttributeValue | None) -> bool:
@@ -66,7 +98,8 @@ def _plain_forms(codec: Shapes, value: Any) -> list[Any]:
         return [str(value)]
 
 
-def _is_token(value: Any) -> bool:
+def is_token(value: Any) -> bool:
+    """Return whether a value is bytes, or a long text that has only the characters of a hash."""
     if isinstance(value, str):
         return _TOKEN.fullmatch(value) is not None
     return isinstance(value, bytes)

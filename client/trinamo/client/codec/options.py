@@ -15,8 +15,8 @@ class Converter:
     """Stores a type of your own: `Converter(dump=str, load=Money.parse)`.
 
     `dump` returns a value that can be stored. `load` receives that value as a read without `into` returns it.
-    If `load` fails, a class with validators may accept the stored value, and the client logs that.
-    With `strict=True` the read raises `CannotLoad`, and a write that would skip `dump` raises `NotAnAttribute`,
+    If `load` fails, a class with validators may accept the stored value, unless it looks like an output of `dump`.
+    With `strict=True` the read always raises `CannotLoad`, and a write that would skip `dump` raises `NotAnAttribute`,
     unless its value is a stored form that `load` can read.
     """
 

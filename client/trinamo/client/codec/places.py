@@ -50,16 +50,12 @@ class Place:
     trusts_serializer: bool = False
     """Whether a serializer is used even if `rules` cannot read its output."""
     use: Use = Use.STORE
-    is_read_back: bool = True
-    """Whether the class must read the written item: it is an entity, or the write returns it."""
 
-    def used_for(self, use: Use, *, is_read_back: bool = True) -> Self:
+    def used_for(self, use: Use) -> Self:
         """Return the place for another use of its values. Only serializers depend on the use."""
-        if self.rules is None or not self.rules.serializes:
+        if self.rules is None or not self.rules.serializes or use is self.use:
             return self
-        if (use, is_read_back) == (self.use, self.is_read_back):
-            return self
-        return attrs.evolve(self, use=use, is_read_back=is_read_back)
+        return attrs.evolve(self, use=use)
 
     def omits(self, value: Any) -> bool:
         """Return whether a put would leave this value out."""

@@ -4,30 +4,42 @@ Each function returns an error only if the read is certain to fail. Where the cl
 """
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from trinamo.client.codec.containers import SetOf
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import LISTS, AttributeValue
-from trinamo.client.codec.rules import collecting_unchecked
-from trinamo.client.codec.scalars import Choice, Member, Scalar, Unresolved
+from trinamo.client.codec.scalars import Choice, Member
 from trinamo.client.codec.serializing import read
 from trinamo.client.codec.shape import Shape
 from trinamo.client.codec.targets import Target
 from trinamo.client.codec.unions import members_of
 
+_WRONG_TYPES: Final = (
+    "int_from_float",
+    "literal_error",
+    "enum",
+)  # pydantic's objections, beside those that end in _type
 
-def value_error(root: Shape, target: Target, stored: AttributeValue, *, runs_code: bool) -> CannotLoad | None:
-    """Return the error for a new value. With `runs_code`, the constructors of its nested objects see it too."""
 
-    def test(shape: Shape) -> None:
-        if runs_code and not shape.has_converter and not _is_unresolved(shape):
-            shape.load(stored)
-        else:
-            _check(shape, stored)
+def value_error(root: Shape, target: Target, stored: AttributeValue) -> CannotLoad | None:
+    """Return the error for a new value."""
+    return _error_at(root, target.steps, lambda shape: _read(shape.load, stored))
 
-    return _error_at(root, target.steps, test)
+
+def type_error(root: Shape, target: Target, stored: AttributeValue) -> CannotLoad | None:
+    """Return the error for a value of a type that no object has at this path. This runs no constructor or converter."""
+    if (error := _error_at(root, target.steps, lambda shape: _read(shape.check, stored))) is not None:
+        return error
+    rules = target.rules
+    if rules is None or not rules.checks_type or rules.is_prepared or target.trusts_serializer:
+        return None
+    error = _error_at(target.shape, (), lambda shape: _read(shape.check, stored))
+    if error is None:
+        return None
+    _, objections = read(target, rules, stored)
+    return error if any(each in _WRONG_TYPES or each.endswith("_type") for each in objections) else None
 
 
 def amount_error(root: Shape, target: Target, amount: AttributeValue) -> CannotLoad | None:
@@ -36,18 +48,7 @@ def amount_error(root: Shape, target: Target, amount: AttributeValue) -> CannotL
         isinstance(each, Choice | Member) for each in members_of(target.shape)
     ):
         return None
-    if (error := _error_at(root, target.steps, lambda shape: shape.check(amount))) is not None:
-        return error
-    rules = target.rules
-    if rules is None or not rules.checks_type or rules.is_prepared or target.trusts_serializer:
-        return None
-    error = _error_at(target.shape, (), lambda shape: shape.check(amount))
-    if error is None:
-        return None
-    with collecting_unchecked():
-        _, objections = read(target, rules, amount)
-    has_wrong_type = any(each == "int_from_float" or each.endswith("_type") for each in objections)
-    return error if has_wrong_type else None
+    return type_error(root, target, amount)
 
 
 def removal_error(root: Shape, target: Target) -> CannotLoad | None:
@@ -92,14 +93,10 @@ def _error_at(shape: Shape, steps: Steps, test: Callable[[Shape], None]) -> Cann
     return found
 
 
-def _check(shape: Shape, stored: AttributeValue) -> None:
+def _read(load: Callable[[AttributeValue], Any], stored: AttributeValue) -> None:
     try:
-        shape.check(stored)
+        load(stored)
     except CannotLoad:
         raise
-    except Exception as error:  # an enum's `_missing_` may raise anything
+    except Exception as error:  # a constructor, or an enum's `_missing_`, may raise anything
         raise CannotLoad(f"reading it raises {type(error).__name__}") from error
-
-
-def _is_unresolved(shape: Shape) -> bool:
-    return not isinstance(shape, Scalar) and any(isinstance(each, Unresolved) for each in shape.descendants())

@@ -5,7 +5,6 @@ import contextvars
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from trinamo.client.codec import losses
 from trinamo.client.codec.plain import AttributeValue
 
 _SKIPPED = contextvars.ContextVar[list[str] | None]("skipped", default=None)
@@ -35,19 +34,15 @@ def is_outage(error: BaseException) -> bool:
     return not isinstance(cause, _REJECTIONS) or is_outage(cause)
 
 
-def report_unchecked(name: str) -> None:
-    """Log that an update has skipped a validator."""
+def note_unchecked(name: str) -> None:
+    """Record that a validator was skipped, because it needs the whole object."""
     if (skipped := _SKIPPED.get()) is not None:
         skipped.append(name)
-        return
-    losses.report(
-        f"An update cannot run a validator of {name} that needs other fields. Put the whole object."
-    )
 
 
 @contextlib.contextmanager
 def collecting_unchecked() -> Iterator[list[str]]:
-    """Collect the names of skipped validators instead of logging them."""
+    """Collect the names of skipped validators."""
     skipped: list[str] = []
     token = _SKIPPED.set(skipped)
     try:
@@ -62,8 +57,6 @@ class Rules:
     checks_type = False
     """Whether `normalize` also checks the annotation."""
     serializes = False
-    has_unconverted_items = False
-    """Whether releases before 0.9.0 stored the value without its converters."""
     is_prepared = False
     """Whether code of an enclosing class sees the stored value first, so that `normalize` alone is not a read."""
 

@@ -9,14 +9,15 @@ Those parts are *prepared*: their own rules cannot tell whether a stored value c
 
 import functools
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 import attrs
 
 from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.object_code import CodeReader, uses_no_fields
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.rules import NeedsObject, Rules, SerializerFailed, report_unchecked
+from trinamo.client.codec.rules import NeedsObject, Rules, SerializerFailed, note_unchecked
 
 Schema = Mapping[str, Any]
 _CLASSES: Final = ("model", "dataclass", "typed-dict")
@@ -45,7 +46,6 @@ class SchemaRules(Rules):
     dump_part: Callable[[Any], AttributeValue] | None = None
     """Stores what the serializer of a part of the value returns."""
     is_prepared: bool = False
-    has_unconverted_items: bool = False
 
     def __attrs_post_init__(self) -> None:
         self.checks_type = True
@@ -135,6 +135,39 @@ class SchemaRules(Rules):
         return {"type": "definitions", "schema": schema, "definitions": self.definitions}
 
 
+def read_pydantic_code(owner: Any, reader: CodeReader) -> None:
+    """Show a reader the validators, serializers and computed fields of a class that may use several fields."""
+    decorators = owner.__pydantic_decorators__
+    for each in decorators.model_validators.values():
+        reader.read(each.func if each.info.mode == "after" else None)
+    for each in decorators.computed_fields.values():
+        getter = each.info.wrapped_property
+        reader.read(getattr(getter, "fget", None) or getattr(getter, "func", None), computes=True)
+    for each in decorators.field_serializers.values():
+        if getattr(each.func, "__code__", None) and each.func.__code__.co_varnames[:1] == ("self",):
+            for name in owner.__pydantic_fields__ if "*" in each.info.fields else each.info.fields:
+                reader.read(each.func, of=name, computes=True)
+    if decorators.root_validators or not all(map(uses_no_fields, _validators_with_info(owner))):
+        reader.read(None)
+
+
+def _validators_with_info(owner: Any) -> Iterator[Callable[..., Any]]:
+    """Yield each validator of a class's fields that gets a `ValidationInfo`."""
+
+    def inside(schema: Any) -> Iterator[Callable[..., Any]]:
+        if isinstance(schema, list | tuple):
+            yield from (function for each in schema for function in inside(each))
+        elif isinstance(schema, dict) and schema.get("type") not in _CLASSES:
+            function = schema.get("function")
+            if isinstance(function, dict) and function["type"] == "with-info":
+                yield function["function"]
+            yield from inside([schema.get(key) for key in _INNER])
+
+    for name in owner.__pydantic_fields__:
+        if (rules := SchemaRules.of(owner, name)) is not None:
+            yield from inside(rules.schema)
+
+
 class _FieldInfo:
     """A `ValidationInfo` without the other fields."""
 
@@ -163,7 +196,7 @@ def _isolated(schema: Any, name: str) -> Any:
         try:
             return function["function"](value, *handlers, _FieldInfo(info))
         except NeedsObject:
-            report_unchecked(name)
+            note_unchecked(name)
             return handlers[0](value) if handlers else value
 
     return {**copy, "function": {**function, "function": validate}}

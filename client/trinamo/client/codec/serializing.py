@@ -1,11 +1,10 @@
 """Gives a single value its stored form, as the put of a whole object would.
 
 A pydantic serializer may produce the stored form, or may only format results. Its output is used if the class can read
-it. Otherwise this table decides. To skip is to use the annotation's form, and to log that.
+it. Otherwise this table decides. To skip is to use the annotation's form.
 
     The serializer                        STORE    GUARD    FIND
-    returns an unreadable digest          use      use      skip
-    the same, and the item is read back   raise    raise    skip
+    returns an unreadable digest          raise    raise    skip
     hides text in an unreadable form      raise    skip     skip
     fails, and may hide the value         raise    skip     skip
     fails in an outage                    raise    raise    raise
@@ -14,7 +13,6 @@ it. Otherwise this table decides. To skip is to use the annotation's form, and t
 
 from typing import Any
 
-from trinamo.client.codec import losses
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.places import Place, Use
 from trinamo.client.codec.plain import AttributeValue, from_attribute
@@ -90,10 +88,6 @@ def _after_failure(place: Place, value: Any, failure: SerializerFailed) -> Attri
                 f"the serializer of {place.field_label} failed for a single value, which it may hide."
                 f" Put the whole object. If the value is no secret, {_AS_GIVEN}."
             ) from failure.__cause__
-    losses.report(
-        f"The serializer of {place.field_label} failed for a single value, so updates and conditions"
-        " use the form of its annotation. Put the whole object."
-    )
     return place.shape.dump(value)
 
 
@@ -103,16 +97,9 @@ def _after_unreadable(place: Place, value: Any, output: AttributeValue) -> Attri
 
     problem = f"{place.field_label} cannot read the output of its serializer"
     is_hashed = place.use is not Use.FIND and is_digest(value, output)
-    if is_hashed and not place.is_read_back:
-        losses.report(f"{problem}. It looks like a hash, so it is used. For a view, {_AS_GIVEN}.")
-        return output
     if is_hashed or (place.use is Use.STORE and hides_text(place.shape, value, output)):
         raise NotAnAttribute(
             f"{problem}, which hides the value. If that output is the stored form, make the field accept it."
             f" If the class only presents results, {_AS_GIVEN}."
         )
-    losses.report(
-        f"{problem}, so keys, conditions and changes do not use that serializer."
-        " If its output is the stored form, such as a hash, make the field accept it."
-    )
     return place.shape.dump(value)

@@ -10,7 +10,6 @@ import enum
 from collections.abc import Iterator
 from typing import Any
 
-from trinamo.client.codec import losses
 from trinamo.client.codec.errors import ConverterFailed
 from trinamo.client.codec.hiding import hides_text, is_digest, replaced_parts
 from trinamo.client.codec.plain import AttributeValue
@@ -29,6 +28,7 @@ class Source(enum.Enum):
     """Like SERIALIZER, for a field of `Model._unconverted_names`."""
 
 
+GIVEN = (Source.PROGRAM, Source.OPERAND)
 SOURCE = contextvars.ContextVar("source", default=Source.PROGRAM)
 # Whether a dump only shows what the converters would store.
 IS_TRIAL = contextvars.ContextVar("is_trial", default=False)
@@ -45,7 +45,7 @@ def as_operand() -> Iterator[None]:
 
 
 def check(shape: Shape, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
-    """Return whether `stored` has a part of a value that `converted` replaces, and log that.
+    """Return whether `stored` has a part of a value that `converted` replaces.
 
     Raises `ConverterFailed` if the converter hides that part, or is strict.
     """
@@ -58,12 +58,4 @@ def check(shape: Shape, value: Any, stored: AttributeValue, converted: Attribute
         or hides_text(shape.codec.shape(Any), plain, replacement)
     ):
         raise ConverterFailed(f"{problem} Nothing was sent. If the value is no secret, remove the converter.")
-    losses.report(problem)
     return True
-
-
-def report(problem: str, *, is_strict: bool) -> None:
-    """Log a write that its class may misread, or raise if it is strict. A program may never read with that class."""
-    if is_strict:
-        raise ConverterFailed(f"{problem} Nothing was sent.")
-    losses.report(problem)

@@ -9,16 +9,14 @@ A put gets an object, which its constructor has validated, and serializes it. A 
 
 import contextlib
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 import attrs
 
-from trinamo.client.codec import losses
-from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.places import Place, Steps
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.rules import collecting_unchecked
 from trinamo.client.codec.serializing import UNREADABLE, by_annotation, read, serialize
 from trinamo.client.codec.validating import normalize, normalize_if_valid
 
@@ -63,13 +61,27 @@ class Target(Place):
                 return plain
         return serialize(self, value)
 
-    def report_change(self, value: Any, stored: AttributeValue) -> None:
-        """Log if the class's own code has given a request's value another form than its annotation does."""
-        if by_annotation(self, value) not in (stored, None):
-            losses.report(
-                f"A validator or serializer of {self.field_label} changes a key or a value of a request. If the class"
-                " only presents results, use table(name, by_annotation=True). If it describes the stored items,"
-                " by_annotation=False ends this message."
+    def without_rules(self) -> "Target":
+        """Return the target that converts by the annotation alone."""
+        return self if self.rules is None else attrs.evolve(self, rules=None)
+
+    def stable_key(self, value: Any) -> Any:
+        """Return the value of a key's field as an object would hold it. An invalid value stays, and finds nothing."""
+        if self.rules is None:
+            return value
+        try:
+            once = self.rules.normalize(value)
+            is_changed = type(once) is type(value) and once != value
+            return once if is_changed and self.rules.normalize(once) == once else value
+        except Exception:  # noqa: BLE001 - a validator may raise anything
+            return value
+
+    def check_written_key(self, value: Any) -> None:
+        """Raise `ValueError` if a put would store an object with this value under another key."""
+        if self.stable_key(value) is not value:
+            raise ValueError(
+                f"a validator of {self.label} changes this key, so the write would miss the item that a put stores."
+                " Pass the value that an object holds. For an item that has exactly this key, write without the class"
             )
 
 
@@ -84,18 +96,6 @@ class NewValue:
         """Return the stored form. Raises `NotAnAttribute`."""
         return serialize(self.target, self.normal)
 
-    def check_type(self) -> None:
-        """Raise if a read would reject the value's type."""
-        target = self.target
-        is_checked = target.rules is not None and target.rules.checks_type
-        if is_checked or target.omits(self.normal):
-            return
-        try:
-            target.shape.load(self.attribute())
-        except (CannotLoad, NotAnAttribute) as error:
-            error.within(target.label)
-            raise
-
 
 @attrs.define
 class Match:
@@ -108,22 +108,28 @@ class Match:
 
     def without_serializers(self) -> "Match":
         """Return the match for an attribute that is written by its annotation."""
-        return Match(attrs.evolve(self.target, rules=None), self.given, self.normal, self.target.shape.dump)
+        return Match(self.target.without_rules(), self.given, self.normal, self.target.shape.dump)
 
     def attributes(self) -> list[AttributeValue]:
         """Return the forms of today's write, of the value as given, and of 0.6.0, which converted it by annotation."""
         found = []
-        with collecting_unchecked():
-            with contextlib.suppress(Exception):  # the serializer may not expect a rejected value
-                found.append(self.dump(self.normal))
-            try:
-                found.append(self.target.to_bound(self.given))
-            except NotAnAttribute:
-                if not found:
-                    raise
-            plain = by_annotation(self.target, self.given)
-            if plain is not None and plain not in found and self._is_read_alike(plain, found[0]):
-                found.append(plain)
+        with contextlib.suppress(Exception):  # the serializer may not expect a rejected value
+            found.append(self.dump(self.normal))
+        try:
+            found.append(self.target.to_bound(self.given))
+        except NotAnAttribute:
+            if not found:
+                raise
+        plain = by_annotation(self.target, self.given)
+        if plain is not None and plain not in found and self._is_read_alike(plain, found[0]):
+            found.append(plain)
+        if isinstance(
+            self.given, Mapping | list
+        ):  # releases before 0.19.0 stored a dict for an object by its types
+            with contextlib.suppress(NotAnAttribute):
+                found += (
+                    [] if self.target.shape.has_converter else [self.target.shape.codec.value(self.given)]
+                )
         return [each for position, each in enumerate(found) if each not in found[:position]]
 
     def _is_read_alike(self, plain: AttributeValue, written: AttributeValue) -> bool:

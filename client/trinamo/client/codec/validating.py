@@ -3,10 +3,11 @@
 import contextlib
 from typing import TYPE_CHECKING, Any
 
-from trinamo.client.codec.errors import CannotLoad, without_input
+from trinamo.client.codec.equality import is_equal
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute, without_input
 from trinamo.client.codec.places import Place, Use
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.rules import Rules, collecting_unchecked
+from trinamo.client.codec.rules import Rules
 from trinamo.client.codec.serializing import UNREADABLE, read, serialize
 
 if TYPE_CHECKING:  # a program with only dicts never needs shapes
@@ -19,6 +20,8 @@ def normalize(place: Place, value: Any) -> Any:
         return value
     try:
         normal = place.rules.normalize(value)
+    except NotAnAttribute:
+        raise
     except Exception as error:  # noqa: BLE001 - a validator may raise anything
         if place.omits(value) and place.field.absent is None and place.field.default is not None:
             return value  # nothing is stored, and a read does not validate the default
@@ -35,13 +38,15 @@ def normalize(place: Place, value: Any) -> Any:
 
 def normalize_if_valid(place: Place, value: Any) -> Any:
     """Like `normalize`, for a value that is only looked for. One that the class rejects stays as it is."""
-    with collecting_unchecked(), contextlib.suppress(ValueError):
+    with contextlib.suppress(ValueError):
         return normalize(place, value)
     return value
 
 
 def _is_better_as_given(place: Place, rules: Rules, value: Any, normal: Any) -> bool:
     """Return whether storing the normalized form would damage a value that can be read as it is."""
+    from trinamo.client.codec.hiding import reject_hashing
+
     if _would_bypass_converter(place, value):
         return False
     of_given = _read_back(place, rules, value)
@@ -50,9 +55,9 @@ def _is_better_as_given(place: Place, rules: Rules, value: Any, normal: Any) -> 
     of_normal = _read_back(place, rules, normal)
     if of_normal is UNREADABLE:  # such as an int for a float field in a table without floats
         return True
-    with contextlib.suppress(ValueError):  # the comparison of arrays has no truth value
-        if of_given == normal and of_normal != normal:  # a validator changes the value at every read
-            return True
+    if is_equal(of_given, normal) and not is_equal(of_normal, normal):  # a validator changes it at every read
+        reject_hashing(place.field_label, value, normal)
+        return True
     return _drops_undeclared(place.shape, serialize(place, value), serialize(place, normal))
 
 

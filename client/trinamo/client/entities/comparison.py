@@ -1,13 +1,8 @@
-"""Compares the item that was read with the item that a put of its object would write. Pure.
+"""Compares the item that was read with the item that a put of its object would write, for `verify`. Pure."""
 
-`verify` compares every item. An ordinary read checks the keys of every item. It compares an item in full if a key
-differs, or if the item is the first with its set of attributes. It logs what it finds, without the item's values.
-"""
-
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any, Final, TypeVar
 
-from trinamo.client.codec import losses
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.entities.advice import fitting_annotation, fitting_template
 from trinamo.client.entities.layout import Layout, StoredItem
@@ -19,54 +14,6 @@ _ADDED_FIX: Final = (
     "none if the other code accepts the attribute; otherwise use NotStored, or OmitNone with None"
 )
 NULL_FIX: Final = "annotate the nested field with OmitNone, or a put adds NULL"
-_COMPARED_MAX: Final = 256  # sets of attribute names; a table may use data as names
-
-
-def read(layout: Layout[T], item: StoredItem) -> T:
-    """Return the object for a whole item, and log each new mismatch. Raises `CannotLoad`."""
-    obj = layout.load(item)
-    if layout.partial.is_used:
-        layout.partial.add_whole(layout.identity(item), obj)
-    names = frozenset(item)
-    is_suspect = names not in layout.compared and len(layout.compared) < _COMPARED_MAX
-    if is_suspect:
-        layout.compared.add(names)
-    for template in layout.watched:
-        if template.attribute in item and not template.agrees(item, obj):
-            layout.watched = [each for each in layout.watched if each is not template]
-            is_suspect = True
-    if is_suspect:
-        for mismatch in compare(layout, item, obj):
-            is_new_field = mismatch.kind == "form" and mismatch.attribute not in item
-            if mismatch.kind != "unreadable" and not is_new_field:  # a put raises its own error
-                _log(layout, mismatch)
-    return obj
-
-
-def read_partial(layout: Layout[T], item: StoredItem) -> T:
-    """Return the object for the projected part of an item, and remember what it lacks. Raises `CannotLoad`."""
-    obj = layout.load(item)
-    known = set(item)
-    for template in layout.templates.values():
-        if template.attribute in item:
-            known.update(slot.field.attribute for slot in template.slots if slot.is_lossless)
-    unread = [f for f in layout.fields.values() if f.attribute not in known and f is not layout.version]
-    if layout.extra is not None:
-        unread.append(layout.extra)
-    if unread:
-        layout.partial.add(layout.identity(item), obj, unread)
-    return obj
-
-
-def note_skipped(layout: Layout[Any], item: StoredItem, declared: Iterable[Layout[Any]]) -> None:
-    """Log an item of no entity, if it would belong to this entity with other formats."""
-    if layout.has_skipped or not all(
-        item[each.attribute].get("S", "").startswith(each.head) for each in layout.key
-    ):
-        return
-    if not any(each.claims(item) for each in declared) and (mismatch := near_miss(layout, item)) is not None:
-        layout.has_skipped = True
-        _log(layout, mismatch)
 
 
 def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
@@ -87,10 +34,8 @@ def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
     return Mismatch("skipped", template.attribute, fix, key_of(layout, item), from_attribute(stored))
 
 
-def compare(
-    layout: Layout[T], item: StoredItem, obj: T, *, with_additions: bool = False
-) -> Iterator[Mismatch]:
-    """Yield what a put of an item's unchanged object would change. `with_additions` includes all that it would add."""
+def compare(layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
+    """Yield what a put of an item's unchanged object would change or add."""
     key = key_of(layout, item)
     try:
         written = layout.item(obj)
@@ -101,9 +46,9 @@ def compare(
         old, new = item.get(attribute), written.get(attribute)
         if old != new and (found := _difference(layout, obj, attribute, old, new)) is not None:
             yield Mismatch(*found, key, old and from_attribute(old), new and from_attribute(new))
-        elif with_additions and old is None and new is not None:
+        elif old is None and new is not None:
             yield Mismatch(*_addition(layout, item, attribute), key, None, from_attribute(new))
-        if with_additions and old is not None and new is not None:
+        if old is not None and new is not None:
             for path, value in dict(_added_parts(old, new, attribute)).items():
                 fix = NULL_FIX if "NULL" in value else _ADDED_FIX
                 yield Mismatch("added", path, fix, key, None, from_attribute(value))
@@ -208,7 +153,3 @@ def _key_fix(template: Template, obj: Any, old: AttributeValue | None, new: Attr
     if text is None or text == template.text:
         return f"correct the template {template.text!r}, or the item if its key is outdated"
     return f"use the template {text!r}"
-
-
-def _log(layout: Layout[Any], mismatch: Mismatch) -> None:
-    losses.report(f"{layout.name}: {mismatch.problem}. Fix: {mismatch.fix}. verify() shows an example.")

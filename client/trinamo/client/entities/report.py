@@ -10,7 +10,7 @@ Kind = Literal["key", "form", "dropped", "skipped", "unreadable", "copied", "add
 _PROBLEMS: Final[Mapping[Kind, str]] = {
     "key": "the key {} is not what the entity writes, so reads can miss the item",
     "form": "a put would store {} in another form",
-    "dropped": "a put would drop {}",
+    "dropped": "a put of a new object would drop {}",
     "skipped": "reads skip an item because of its {}",
     "unreadable": "an item cannot be read and written back",
     "copied": "a put would copy {} from an index key, and later puts would undo changes of that key",

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.options import Converters
-from trinamo.client.codec.places import storing
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.errors import partial_object
 from trinamo.client.entities.indexes import IndexKey, Sparse
@@ -31,23 +30,20 @@ class Conversions(Generic[T]):
 
         The item is in DynamoDB's JSON, with binary values in base64. With `plain`, it has Python values.
         """
-        item = storing(self._layout.item, obj)
-        self._layout.load(item)  # as a put does, so that nothing unreadable is written
+        item = self._layout.stored_class.put(obj)[0]
         if unread := self._layout.unread(obj, item):
             raise partial_object(self._layout.name, unread)
         return from_item(item) if plain else item
 
     def load(self, item: Mapping[str, Any], *, plain: bool = False) -> T:
         """Return the object for an item in DynamoDB's JSON, or with `plain` of Python values. Raises `CannotLoad`."""
-        from trinamo.client.entities import comparison
-
         layout = self._layout
         stored = codec_for(floats=True).item(item) if plain else _in_json(item)
         if missing := [each.attribute for each in layout.key if each.attribute not in stored]:
             raise CannotLoad(f"the item lacks {missing[0]}, which is in the key of {layout.name}")
         if not layout.owns(stored):
             raise CannotLoad(f"the item {layout.describe(stored)} does not belong to {layout.name}")
-        return comparison.read(layout, stored)
+        return layout.read(stored)
 
     def changes(self, event: Mapping[str, Any]) -> list[Change[T]]:
         """Return this entity's changes in a Lambda event of DynamoDB Streams. Their `shard` is empty."""

@@ -5,8 +5,8 @@ from typing import Any
 
 import attrs
 
+from trinamo.client.calls.origins import Origins
 from trinamo.client.codec.plain import from_attribute, from_item
-from trinamo.client.entities import comparison
 from trinamo.client.entities.errors import Unknown, UnknownItem
 from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.key_ranges import Bound, KeyRange, hull, key_range
@@ -27,6 +27,7 @@ class Selection:
     unknown: Unknown = attrs.field(validator=attrs.validators.in_(("raise", "skip", "keep")))
     ranges: Mapping[Layout[Any], Mapping[str, KeyRange]] = attrs.field(factory=dict)
     is_partial: bool = False
+    origins: Origins | None = None
 
     def owner(self, item: StoredItem) -> Layout[Any] | None:
         """Return the entity of this read that an item belongs to."""
@@ -44,8 +45,6 @@ class Selection:
                     return False
             return True
         if self.unknown == "skip":
-            for each in self.layouts:
-                comparison.note_skipped(each, item, self.declared)
             return False
         if any(each.owns(item) for each in self.declared):
             return False
@@ -64,7 +63,10 @@ class Selection:
         layout = self.layouts[0] if is_certain else self.owner(item)
         if layout is None:
             return from_item(item)
-        return comparison.read_partial(layout, item) if self.is_partial else comparison.read(layout, item)
+        obj, unread = layout.read_partial(item) if self.is_partial else (layout.read(item), [])
+        if self.origins is not None:
+            self.origins.note(layout.watch, obj, item, is_partial=self.is_partial, unread=unread)
+        return obj
 
     def wants_change(self, record: Mapping[str, Any]) -> bool:
         """Return whether a stream record is a result. Raises `UnknownItem`."""

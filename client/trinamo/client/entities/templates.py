@@ -7,7 +7,7 @@ from typing import Any
 
 import attrs
 
-from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Field
 from trinamo.client.entities.key_text import SEPARATOR
 from trinamo.client.entities.slots import Slot
@@ -70,27 +70,6 @@ class Template:
         text = self.head
         for slot in self.slots[:count]:
             text += slot.text(values[slot.field.name]) + slot.follower
-        return text
-
-    def agrees(self, item: Mapping[str, AttributeValue], obj: Any) -> bool:
-        """Return whether an item has the key attribute that its object gives."""
-        key = item[self.attribute]
-        try:
-            if not self.is_native and self._from_stored(item) == key.get("S", ""):
-                return True
-            written = self.render({name: getattr(obj, name) for name in self.names})
-        except (TypeError, ValueError):
-            return False
-        return written == key or from_attribute(written) == from_attribute(key)
-
-    def _from_stored(self, item: Mapping[str, AttributeValue]) -> str | None:
-        """Return the key for an item's own attributes, which is faster than converting the fields again."""
-        text = self.head
-        for slot in self.slots:
-            stored = item.get(slot.field.attribute)
-            if stored is None or "%" in slot.style or slot.stored_as not in stored:
-                return None
-            text += slot.stored_text(stored) + slot.follower
         return text
 
     def matches(self, key: AttributeValue) -> bool:

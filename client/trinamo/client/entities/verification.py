@@ -55,7 +55,7 @@ class Verifier:
         except Exception as error:  # noqa: BLE001 - a validator may raise anything
             yield comparison.unreadable(layout, item, error)
         else:
-            yield from comparison.compare(layout, item, obj, with_additions=True)
+            yield from comparison.compare(layout, item, obj)
 
     def _unknown(self, item: StoredItem) -> Mismatch:
         layout = self._layout

@@ -1,0 +1,196 @@
+"""Compares a value with what a read makes of it, before the value is written. Pure.
+
+A difference has one of three causes:
+
+1. The program has chosen it: a converter rounds or hashes, a serializer rounds or masks, the annotation is `Any`, or the value has
+   another type than its annotation, such as a tuple for a list. The value is written.
+2. The class's own code changes the value, as after `user.email = "Bob@example.com"`. The changed value is written,
+   because conditions and indexes see only what is stored. If the code changes it at each read, that is an error.
+3. The item does not keep the value. That is an error.
+"""
+
+import contextlib
+import copy
+from collections.abc import Mapping, Set
+from typing import Any
+
+from trinamo.client.codec.ambiguity import check_dicts
+from trinamo.client.codec.containers import DictOf, ListOf, TupleOf
+from trinamo.client.codec.equality import is_equal
+from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.parts import part_at
+from trinamo.client.codec.plain import LISTS, AttributeValue
+from trinamo.client.codec.records import MISSING, Field, Record, TypedMap, field_of
+from trinamo.client.codec.rows import Row
+from trinamo.client.codec.scalars import Converted, Other
+from trinamo.client.codec.shape import Shape
+from trinamo.client.codec.unions import members_of
+
+NOT_UNDONE = (
+    "a read does not undo its serializer, so each put would change the value again. Use a Converter, or add a validator"
+    " that undoes the serializer"
+)
+EMPTY_SET = (
+    "DynamoDB has no empty set, and a read would give the field's default. Make an empty set the default"
+)
+
+
+class _Lost(NotAnAttribute):
+    """A value would not be read back."""
+
+
+def value_to_write(shape: Shape, written: Any, read: Any, stored: AttributeValue | None) -> Any:
+    """Return `written`, or a copy with the parts that their classes change. Raises `NotAnAttribute`.
+
+    `read` is what a read makes of `stored`. None is a stored form that is not known.
+    """
+    members = members_of(shape)
+    holders = [each for each in members if each.holds(written)]
+    member = next(
+        (each for each in holders if each.name == type(written).__name__), next(iter(holders), None)
+    )
+    if isinstance(member, Record) and not isinstance(member, TypedMap):
+        if not member.is_own_class(written):
+            raise _Lost(
+                f"a {type(written).__name__} would be read back as a {type(read).__name__}."
+                " Annotate the field with a union of the subclasses, or pass an object of the base class"
+            )
+        if isinstance(read, member.cls):
+            return object_to_write(member, written, read, stored)
+    elif is_equal(written, read):
+        return written
+    if member is None and stored is not None and shape.has_converter:
+        check_dicts(shape, written, stored)
+    if member is None and len(members) == 1 and not isinstance(members[0], Record):
+        member = members[0]  # the parts of a tuple in a list field have their annotations too
+    if isinstance(member, Converted):
+        if stored is None or is_equal(member.load(stored), read):
+            return written
+    elif isinstance(member, ListOf | TupleOf | Row | DictOf | TypedMap) and _are_alike(written, read):
+        return _container_to_write(member, written, read, stored)
+    elif member is None or type(member) in (Shape, Other) or member not in holders:
+        return written
+    if isinstance(written, type(read)) and shape.dump(read) == shape.dump(written):
+        return written  # such as a time in the hour that a clock repeats, which equals no time in UTC
+    if written == set():
+        raise _Lost(EMPTY_SET)
+    if type(written) is type(read):
+        raise _Lost(
+            "a read would give another value. Give the field's converter strict=True, or remove its validator"
+        )
+    raise _Lost(
+        f"a {type(written).__name__} would be read back as a {type(read).__name__}."
+        " Pass that value, or annotate the field with types whose stored forms differ"
+    )
+
+
+def check_omitted(field: Field, value: Any) -> None:
+    """Raise `NotAnAttribute` unless a missing attribute is read as this value."""
+    read = field.absent or field.default
+    if value is not None and (read is None or read() != value):
+        raise _Lost(EMPTY_SET)
+
+
+def object_to_write(record: Record, written: Any, read: Any, stored: AttributeValue | None) -> Any:
+    """Like `value_to_write`, for an object of a class."""
+    changed = {}
+    for name, field in record.fields.items():
+        value, found = field_of(written, name), field_of(read, name)
+        if value is found or value is MISSING or (type(value) is field.shape.plain_class and value == found):
+            continue
+        try:
+            new = _field_to_write(
+                record, field, written, read, stored and part_at(stored, (field.attribute,))
+            )
+        except NotAnAttribute as error:
+            error.within(f".{name}")
+            raise
+        if new is not value:
+            changed[name] = new
+    if not changed:
+        return written
+    written = copy.copy(written)
+    for name, value in changed.items():
+        object.__setattr__(written, name, value)
+    return written
+
+
+def _field_to_write(record: Record, field: Field, obj: Any, read: Any, stored: AttributeValue | None) -> Any:
+    value, found = field_of(obj, field.name), field_of(read, field.name)
+    if stored is None and not field.is_init:  # the constructor must restore what cannot be stored
+        if not record.is_compared(field.name) or is_equal(value, found):
+            return value
+        with contextlib.suppress(RecursionError):
+            field.shape.dump(value)  # raises the reason
+        raise _Lost("it cannot be stored, and the constructor does not restore it. Mark it NotStored")
+    try:
+        if stored is None and value is None and found is not None:
+            raise _Lost("a read would give the field's default in place of None. Annotate it with OmitNone")
+        return value_to_write(field.shape, value, found, stored)
+    except _Lost:
+        if record.has_serializer(field.name) and not field.omits(value):
+            if not is_equal(found, field_of(record.load(record.dump(read)), field.name)):
+                raise _Lost(NOT_UNDONE) from None
+            return value
+        normal = _rebuilt(record, obj)
+        new = field_of(normal, field.name)
+        if new is MISSING or is_equal(new, value):
+            if stored is None and not field.omits(value) and record.has_own_dump:
+                raise _Lost(
+                    "model_dump drops it. If that is intended, mark it Field(exclude=True). Otherwise give the"
+                    " method another name"
+                ) from None
+            raise
+    again = field_of(_rebuilt(record, normal), field.name)
+    if not is_equal(new, field_of(_rebuilt(record, obj), field.name)):
+        return value  # such as the time or a new ID, which the code makes without looking at the value
+    if not is_equal(again, new):
+        raise _Lost("the class's own code changes it at each read. Use a Converter for that change")
+    return value if value is None else new
+
+
+def _rebuilt(record: Record, obj: Any) -> Any:
+    """Return what the class's own code makes of an object's values, or MISSING."""
+    values = {name: value for name in record.fields if (value := field_of(obj, name)) is not MISSING}
+    try:
+        # The code may change a container in place.
+        return record.rebuilt(
+            {name: copy.copy(v) if isinstance(v, list | dict | set) else v for name, v in values.items()}
+        )
+    except Exception:  # noqa: BLE001 - a validator may expect the stored form
+        return MISSING
+
+
+def _are_alike(written: Any, read: Any) -> bool:
+    if isinstance(written, Mapping):
+        return isinstance(read, Mapping) and written.keys() <= read.keys()
+    if isinstance(written, Set):
+        return isinstance(read, Set) and bool(written)
+    return isinstance(written, LISTS) and isinstance(read, LISTS) and len(written) == len(read)
+
+
+def _container_to_write(shape: Shape, written: Any, read: Any, stored: AttributeValue | None) -> Any:
+    if isinstance(written, Set):  # it has no order, so each element is read alone
+        element = shape.child(0)
+        assert element is not None
+        if not element.has_converter:
+            for each in written:
+                value_to_write(element, each, element.load(element.dump(each)), None)
+            if element.holds(next(iter(written))) and len(read) < len(written):
+                raise _Lost("two of its elements would be read back as one")
+        return written
+    parts = dict(written) if isinstance(written, Mapping) else dict(enumerate(written))
+    changed = {}
+    for step, part in parts.items():
+        field = shape.field_named(step)
+        child = shape.child(step) if field is None else field.shape
+        held = stored and part_at(stored, (step if field is None else field.attribute,))
+        try:
+            if child is not None and (new := value_to_write(child, part, read[step], held)) is not part:
+                changed[step] = new
+        except NotAnAttribute as error:
+            error.within("[]")
+            raise
+    if not changed:
+        return written
+    return parts | changed if isinstance(written, Mapping) else tuple((parts | changed).values())
