@@ -73,8 +73,7 @@ def test_an_invalid_statement_has_a_problem_and_hides_no_other():
         ("SELECT * FROM one WHERE NOT id = 'a'", None, {}),
         ("SELECT * FROM one WHERE id = ?", [], {}),
         ("INSERT INTO one VALUE {'id': ?, 'tags': <<'x'>>}", [KEY["id"]], KEY),
-        ("INSERT INTO one VALUE ?", [{"M": KEY}], KEY),
-        ("INSERT INTO one VALUE ?", [7], {}),
+        ("INSERT INTO one VALUE {'id': ?}", [7], {}),
     ],
 )
 def test_a_statement_has_the_attributes_that_it_fixes(text, parameters, attributes):

@@ -40,7 +40,7 @@ def n(number: int) -> AttributeValue:
         ("REMOVE a[1].b SET c.d = ?", "SET #2.#3 = :0 REMOVE #0[1].#1", ["a", "b", "c", "d"], [A]),
         ("SET a = list_append(a, [1])", "SET #0 = list_append(#0, :0)", ["a"], [{"L": [n(1)]}]),
         ("SET a = set_add(a, <<1>>)", "ADD #0 :0", ["a"], [{"NS": ["1"]}]),
-        ("SET a = set_delete(a, <<?>>) SET b = 1", "SET #1 = :1 DELETE #0 :0", ["a", "b"], [{"SS": ["a"]}, n(1)]),
+        ("SET a = set_delete(a, <<'a'>>) SET b = 1", "SET #1 = :1 DELETE #0 :0", ["a", "b"], [{"SS": ["a"]}, n(1)]),
     ],
 )  # fmt: skip
 def test_set_and_remove_become_an_update_expression(
@@ -155,12 +155,12 @@ def test_columns_have_the_last_names_of_their_paths() -> None:
 
 
 def test_parameters_are_never_changed_in_the_cached_statement() -> None:
-    text = "INSERT INTO t VALUE {'pk': 'a', 'l': [1, ?]}"
+    text = "INSERT INTO t VALUE {'pk': 'a', 'n': ?}"
     first, second = plan(parse(text), [n(2)]), plan(parse(text), [n(3)])
     assert isinstance(first, InsertPlan)
     assert isinstance(second, InsertPlan)
-    assert first.item.tree["l"] == {"L": [n(1), n(2)]}
-    assert second.item.tree["l"] == {"L": [n(1), n(3)]}
+    assert first.item.tree["n"] == n(2)
+    assert second.item.tree["n"] == n(3)
 
 
 @pytest.mark.parametrize(

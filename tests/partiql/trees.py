@@ -71,9 +71,8 @@ _scalars: st.SearchStrategy[ValueLiteral] = st.one_of(
     _numbers,
     st.booleans().map(lambda content: Scalar("BOOL", content)),
     st.just(Scalar("NULL", True)),
-    st.just(Parameter(0)),
 )
-values: st.SearchStrategy[ValueLiteral] = st.recursive(
+_constants: st.SearchStrategy[ValueLiteral] = st.recursive(
     _scalars,
     lambda inner: st.one_of(
         st.lists(inner, max_size=3).map(lambda found: ListLiteral(tuple(found))),
@@ -82,6 +81,7 @@ values: st.SearchStrategy[ValueLiteral] = st.recursive(
     ),
     max_leaves=4,
 )
+values = _constants | st.just(Parameter(0))
 paths = st.builds(
     lambda first, rest: Path((first, *rest)), _names, st.lists(_names | st.integers(0, 99), max_size=3)
 )
@@ -155,7 +155,7 @@ _selected = st.none() | st.lists(_columns, min_size=1, max_size=3, unique_by=lab
 _selects = st.builds(Select, _selected, _sources, _where) | st.builds(
     Select, _selected, _sources, conditions, st.lists(_orders, max_size=2).map(tuple)
 )
-_sets: st.SearchStrategy[Any] = st.just(Parameter(0)) | st.lists(values, min_size=1, max_size=3).map(
+_sets: st.SearchStrategy[Any] = st.just(Parameter(0)) | st.lists(_constants, min_size=1, max_size=3).map(
     lambda found: SetLiteral(tuple(found))
 )
 _actions = st.one_of(
@@ -174,8 +174,7 @@ _bodies: st.SearchStrategy[Body] = st.one_of(
     st.builds(
         Insert,
         _tables,
-        st.lists(st.tuples(_names, values), max_size=3).map(lambda found: MapLiteral(tuple(found)))
-        | st.just(Parameter(0)),
+        st.lists(st.tuples(_names, values), max_size=3).map(lambda found: MapLiteral(tuple(found))),
     ),
     st.builds(
         Update,

@@ -18,17 +18,14 @@ def attributes_of(part: Access) -> Tree:
     """
     if part.statement is None:
         return part.attributes or {}
-    from trinamo.partiql.syntax import Exists, Insert, MapLiteral
+    from trinamo.partiql.syntax import Exists, Insert
 
     body = part.statement.body
     if not isinstance(body, Insert):
         where = body.select.where if isinstance(body, Exists) else body.where
         entries = tuple(equalities(part.statement, where))
-    elif isinstance(body.item, MapLiteral):
-        entries = body.item.entries
     else:
-        item = (value_of(part, body.item) or {}).get("M")
-        return item if isinstance(item, dict) else {}
+        entries = body.item.entries
     return {name: value for name, literal in entries if (value := value_of(part, literal)) is not None}
 
 

@@ -22,12 +22,9 @@ SET_TYPES: Final = {"S": "SS", "N": "NS", "B": "BS"}
 """The type of a set by the type of its members."""
 
 
-def read_item(item: MapLiteral | Parameter, parameters: Sequence[AttributeValue]) -> Attributes:
+def read_item(item: MapLiteral, parameters: Sequence[AttributeValue]) -> Attributes:
     """Return the item of an INSERT. The error of an invalid value is in the result."""
-    entries = value_of(item, parameters).get("M")
-    if entries is None:
-        raise errors.item_not_a_map()
-    return read_attributes(entries)
+    return read_attributes(_map_of(item.entries, parameters))
 
 
 def value_of(literal: ValueLiteral, parameters: Sequence[AttributeValue]) -> AttributeValue:

@@ -18,7 +18,6 @@ import attrs
 
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
 from trinamo.partiql.memo import Memo
-from trinamo.partiql.tolerated import ToleratedForm
 
 Image: TypeAlias = Literal["ALL OLD", "MODIFIED OLD", "ALL NEW", "MODIFIED NEW"]
 
@@ -92,7 +91,7 @@ def label(column: ResolvedPath) -> str:
 @attrs.frozen
 class Insert:
     source: Source
-    item: MapLiteral | Parameter
+    item: MapLiteral
 
 
 @attrs.frozen
@@ -130,5 +129,4 @@ class Statement:
     names: Mapping[str, str]
     literals: Mapping[str, ValueLiteral]
     parameters: int
-    tolerated: ToleratedForm | None = attrs.field(default=None, eq=False)
     memo: Memo = attrs.field(factory=Memo, init=False, eq=False, repr=False)

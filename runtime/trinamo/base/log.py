@@ -8,7 +8,6 @@ from typing import Any
 
 _WARNING = 30  # logging.WARNING, without the import
 _preparations: list[Callable[[], None]] = []
-_is_own_log = False
 
 
 class Logger:
@@ -34,14 +33,7 @@ class Logger:
 
 def before_first_event(configure: Callable[[], None]) -> None:
     """Have structlog configured by a function before the next event."""
-    global _is_own_log
-    _is_own_log = True
     _preparations.append(configure)
-
-
-def is_own_log() -> bool:
-    """Whether one of our commands has set up the log. Otherwise events appear in the output of a user's program."""
-    return _is_own_log
 
 
 def load_structlog() -> Any:

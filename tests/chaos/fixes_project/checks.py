@@ -482,12 +482,6 @@ def test_close(table, function):
     function(table, "ticket")
 
 
-@fixes("invalid_request", failures.insert, failures.insert_each_attribute)
-def test_insert(table, function):
-    function(table, "note")
-    assert load(table, "note")
-
-
 @fixes("unprojected_attribute", failures.greeting, failures.greeting_with_both_attributes)
 def test_greeting(function):
     table = Mock()

@@ -31,13 +31,12 @@ def put(client: Any, standing: str) -> str:
 def test_insert_stores_every_kind_of_value(client: Any, put: str) -> None:
     text = (
         "INSERT INTO TABLE VALUE {'pk': 'a', 'sk': ?, 'b': ?, 'n': [-1.50, .5, 1E3], 'it''s': '', 'l': [],"
-        " 'm': {'t': TRUE, 'f': false, 'z': NULL, 'ns': <<1, 2.0>>}, 'bs': <<?, ?>>, 'whole': ?}"
+        " 'm': {'t': TRUE, 'f': false, 'z': NULL, 'ns': <<1, 2.0>>}, 'bs': ?, 'whole': ?}"
     )
     parameters = (
         {"N": "2"},
         {"B": b"\x00"},
-        {"B": b"1"},
-        {"B": b"2"},
+        {"BS": [b"1", b"2"]},
         {"M": {"in": {"L": [{"NULL": True}]}}},
     )
     assert execute(client, text, put, *parameters) == {"Items": []}
@@ -55,9 +54,25 @@ def test_insert_stores_every_kind_of_value(client: Any, put: str) -> None:
     }
 
 
-def test_a_parameter_may_be_the_whole_item(client: Any, put: str) -> None:
-    execute(client, "INSERT INTO TABLE VALUE ?", put, {"M": item(2, x={"S": "y"})})
-    assert stored(client, put, 2) == item(2, x={"S": "y"})
+@fact("partiql.14")
+@pytest.mark.parametrize(
+    ("text", "parameter"),
+    [
+        ("INSERT INTO TABLE VALUE ?", {"M": item(2)}),
+        ("INSERT INTO TABLE VALUE {'pk': 'a', 'sk': 2, 'l': [1, ?]}", {"N": "2"}),
+        ("UPDATE TABLE SET m.new = {'deep': ?} WHERE pk = 'a' AND sk = 1", {"N": "2"}),
+        ("UPDATE TABLE SET s = set_add(s, <<?>>) WHERE pk = 'a' AND sk = 1", {"S": "z"}),
+        ("DELETE FROM TABLE WHERE pk = 'a' AND sk = 1 AND l <> [?]", {"N": "2"}),
+        ("SELECT * FROM TABLE WHERE l IN [?, [?]]", {"N": "2"}),
+    ],
+)
+def test_a_parameter_is_no_item_and_no_part_of_a_value(
+    client: Any, put: str, text: str, parameter: Any
+) -> None:
+    code, message = refused(client, text, put, *[parameter] * text.count("?"))
+    assert (code, message.startswith("Unsupported data type: Parameter")) == ("ValidationException", True)
+    assert client.scan(TableName=put, ConsistentRead=True)["Count"] == 1
+    assert stored(client, put, 1) == OLD
 
 
 @fact("partiql.67")
@@ -81,7 +96,7 @@ def test_insert_never_overwrites(client: Any, put: str) -> None:
                      {"n": {"N": "1"}, "s": None, "m": {"M": {"k": {"S": "w"}}}, "l": {"L": [{"N": "2"}]}},
                      marks=fact("partiql.78")),
         pytest.param("REMOVE n SET z = n", (), {"n": None, "z": {"N": "5"}}, marks=fact("partiql.77", "partiql.78")),
-        pytest.param("SET l = list_append(l, [3, ?])", ({"S": "x"},),
+        pytest.param("SET l = list_append(l, ?)", ({"L": [{"N": "3"}, {"S": "x"}]},),
                      {"l": {"L": [{"N": "1"}, {"N": "2"}, {"N": "3"}, {"S": "x"}]}}, marks=fact("partiql.32")),
         pytest.param("SET l = LIST_APPEND([0], l)", (), {"l": {"L": [{"N": "0"}, {"N": "1"}, {"N": "2"}]}},
                      marks=fact("partiql.10", "partiql.32")),
@@ -89,7 +104,7 @@ def test_insert_never_overwrites(client: Any, put: str) -> None:
         pytest.param("SET t = set_add(t, <<1>>)", (), {"t": {"NS": ["1"]}}, marks=fact("partiql.33")),
         pytest.param("SET s = set_delete(s, ?)", ({"SS": ["x"]},), {"s": {"SS": ["y"]}}, marks=fact("partiql.34")),
         pytest.param("SET s = set_delete(s, <<'x', 'y'>>)", (), {"s": None}, marks=fact("partiql.34")),
-        pytest.param("SET m.new = {'deep': [?]}", ({"B": b"b"},),
+        pytest.param("SET m.new = ?", ({"M": {"deep": {"L": [{"B": b"b"}]}}},),
                      {"m": {"M": {"k": {"S": "v"}, "new": {"M": {"deep": {"L": [{"B": b"b"}]}}}}}},
                      marks=fact("partiql.14")),
         pytest.param('SET "set" = NULL', (), {"set": {"NULL": True}}, marks=fact("partiql.13")),

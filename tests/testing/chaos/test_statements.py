@@ -1,4 +1,4 @@
-"""Chaos explains the pages of a SELECT in PartiQL's terms, and reports the forms of `?` that AWS rejects."""
+"""Chaos explains the pages of a SELECT in PartiQL's terms."""
 
 import pytest
 
@@ -33,21 +33,11 @@ def loop(db):
         if "NextToken" not in page:
             return items
         request["NextToken"] = page["NextToken"]
-
-def nested(db):
-    db.execute_statement(Statement="UPDATE books SET tags = <<?>> WHERE isbn = 1", Parameters=[{"S": "x"}])
-
-def whole_item(db):
-    insert = {"Statement": "INSERT INTO books VALUE ?", "Parameters": [{"M": {"isbn": {"N": "50"}}}]}
-    db.execute_transaction(TransactStatements=[insert])
-
-def whole_attribute(db):
-    db.execute_statement(Statement="INSERT INTO books VALUE {'isbn': ?, 'tags': [1]}", Parameters=[{"N": "51"}])
 """
 TESTS = """
 import boto3, library, pytest
 
-@pytest.mark.parametrize("name", "one_key many_keys many_keys_with_limit no_keys loop nested whole_item whole_attribute".split())
+@pytest.mark.parametrize("name", "one_key many_keys many_keys_with_limit no_keys loop".split())
 def test(dynamodb, capsys, name):
     db = boto3.client("dynamodb")
     db.create_table(
@@ -66,14 +56,12 @@ EXPECTED = {
     "many_keys": ("short_pages", True, "also has a cursor without chaos"),
     "many_keys_with_limit": ("short_pages", True, "also has a cursor without chaos"),
     "no_keys": ("empty_pages", False, "This matters from about"),
-    "nested": ("invalid_request", False, "the whole value as one parameter"),
-    "whole_item": ("invalid_request", False, "each attribute as a parameter"),
 }
 
 
 def test_each_faulty_statement_gets_its_own_explanation(tmp_path):
     write(tmp_path, {"library.py": LIBRARY, "test_library.py": TESTS})
-    result = run(tmp_path, "--dynamodb-chaos-only=short_pages,empty_pages,invalid_request")
+    result = run(tmp_path, "--dynamodb-chaos-only=short_pages,empty_pages")
     assert len(result.findings) == len(EXPECTED), result.output
     assert result.failed <= {"test[many_keys]", "test[many_keys_with_limit]"}, result.output
     for name, (kind, is_confirmed, words) in EXPECTED.items():

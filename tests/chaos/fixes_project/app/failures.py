@@ -88,15 +88,6 @@ def close_with_a_placeholder(table, ticket):
     table.update_item(**request, ExpressionAttributeNames={"#status": "status"})
 
 
-def insert(table, note):
-    db.execute_statement(Statement=f'INSERT INTO "{table.name}" VALUE ?', Parameters=[key(note)])
-
-
-def insert_each_attribute(table, note):
-    statement = f"INSERT INTO \"{table.name}\" VALUE {{'pk': ?, 'sk': ?}}"
-    db.execute_statement(Statement=statement, Parameters=[note, "-"])
-
-
 def greeting(table, user):
     item = table.get_item(Key=key(user), ProjectionExpression="nickname")["Item"]
     return f"{item['salutation']} {item['nickname']}"

@@ -26,7 +26,6 @@ from trinamo.gateway.operations.partiql.statements import (
     check_inserted,
     check_where_paths,
     read_parameters,
-    read_statement,
     write_of,
 )
 from trinamo.gateway.operations.transactions.actions import (
@@ -51,6 +50,7 @@ from trinamo.partiql import (
     SelectPlan,
     UpdatePlan,
     WritePlan,
+    parse,
     transaction_plan,
 )
 
@@ -154,7 +154,7 @@ def check(request: Request) -> tuple[list[_Read], list[_Write]]:
     for position, statement in enumerate(request["TransactStatements"]):
         parameters = read_parameters(statement)
         with _named_in_errors(position):
-            plan = transaction_plan(read_statement(statement), parameters)
+            plan = transaction_plan(parse(statement["Statement"]), parameters)
             if isinstance(plan, InsertPlan):
                 check_inserted(plan)
             if isinstance(plan, UpdatePlan | DeletePlan) and plan.returning is not None:

@@ -9,7 +9,6 @@ table, its keys, and the stored item.
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from trinamo.base.log import Logger, is_own_log
 from trinamo.expressions import check_key_paths, check_updated_paths
 from trinamo.gateway.database import Delete, Put, Table, Update, Written
 from trinamo.gateway.operations.common.checks import check_values, key_names
@@ -32,13 +31,11 @@ from trinamo.partiql import (
     Image,
     InsertPlan,
     Plan,
-    Statement,
     UpdatePlan,
     WritePlan,
     parse,
     plan,
 )
-from trinamo.partiql.tolerated import ToleratedForm
 
 STATEMENT: Final = Member("Statement", String(1, STATEMENT_LENGTH_MAX), required=True)
 PARAMETERS: Final = Member("Parameters", List(OneAttribute(), 1))
@@ -50,28 +47,11 @@ _RETURN_VALUES: Final[Mapping[Image, str]] = {
     "MODIFIED NEW": "UPDATED_NEW",
 }
 
-_log: Final = Logger(__name__)
-_logged_forms: Final[set[ToleratedForm]] = set()
-
-
-def read_statement(request: Request) -> Statement:
-    """Parse the statement of a request. Raises `ApiError`.
-
-    A server process warns once about each form that AWS rejects. A cluster inside a user's program does not, because a test may check
-    that program's output.
-    """
-    statement = parse(request["Statement"])
-    form = statement.tolerated
-    if form is not None and form not in _logged_forms and is_own_log():
-        _logged_forms.add(form)
-        _log.warning("accepted a PartiQL statement that fails on AWS", reason=form.value)
-    return statement
-
 
 def read_plan(request: Request) -> Plan:
     """Check a request, as far as possible without its table. Returns the plan of its statement. Raises `ApiError`."""
     parameters = read_parameters(request)
-    found = plan(read_statement(request), parameters)
+    found = plan(parse(request["Statement"]), parameters)
     if isinstance(found, InsertPlan):
         check_inserted(found)
     return found
