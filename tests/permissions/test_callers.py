@@ -48,6 +48,16 @@ def test_with_regions_and_an_account_a_policy_holds_under_every_name(of_one_acco
             assert [Caller(cluster, each).code("GetItem", request) for each in ("a", OTHER)] == [expected] * 2
 
 
+@pytest.mark.parametrize("regions", [False, True])
+def test_an_arn_with_an_empty_field_matches_no_table(regions):
+    with cluster_in_thread(nodes=1, shared=True, regions=regions) as cluster:
+        cluster.request("CreateTable", DOCS)
+        for field in OWN, "us-east-1":
+            arn = OWN_DOCS.replace(field, "")
+            assert caller_with(cluster, allow("GetItem", arn)).code("GetItem", get("ann")) == DENIED
+            assert caller_with(cluster, allow(), deny("GetItem", arn)).code("GetItem", get("ann")) == ""
+
+
 def test_the_least_policy_names_the_account_that_has_the_tables(of_one_account):
     of_one_account.least_policy(clear=True)
     Caller(of_one_account).ask("GetItem", get("ann"))

@@ -72,9 +72,14 @@ def is_like(text: str, pattern: str) -> bool:
 
 
 def in_namespace_of(arn: str, pattern: str, *, any_region: bool) -> str:
-    """Return a pattern of ARNs with the account of `arn`, and perhaps its Region, for a cluster in which these do not count."""
+    """Return a pattern of ARNs with the account of `arn`, and perhaps its Region, for a cluster in which these do not count.
+
+    A field that is empty in only one of the two stays as it is, since it matches nowhere on AWS either.
+    """
     own, parts = arn.split(":", 5), pattern.split(":", 5)
     if len(own) < 6 or len(parts) < 6:
         return pattern
-    where = own if any_region else parts
-    return ":".join([parts[0], where[1], parts[2], where[3], own[4], parts[5]])
+    for field in (1, 3, 4) if any_region else (4,):  # the partition, the Region and the account
+        if parts[field] and own[field]:
+            parts[field] = own[field]
+    return ":".join(parts)
