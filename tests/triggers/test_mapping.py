@@ -103,7 +103,6 @@ def test_members_with_their_defaults_are_taken() -> None:
 def test_members_without_an_effect_are_named() -> None:
     given = {
         "ParallelizationFactor": 4,
-        "TumblingWindowInSeconds": 30,
         "DestinationConfig": {"OnFailure": {"Destination": "arn:aws:sqs:eu-west-1:000000000000:dead"}},
         "KMSKeyArn": "arn:aws:kms:eu-west-1:000000000000:key/1",
         "MetricsConfig": {"Metrics": ["EventCount"]},
@@ -127,6 +126,12 @@ def test_what_lambda_refuses_is_refused(given: dict[str, Any], reason: str) -> N
     with pytest.raises(BadMapping) as caught:
         read_mapping(given)
     assert str(caught.value) == reason
+
+
+def test_a_tumbling_window_is_refused_unless_its_trigger_is_disabled() -> None:
+    with pytest.raises(BadMapping, match=r"no tumbling windows.* --trigger TABLE=HANDLER"):
+        read_mapping({"TumblingWindowInSeconds": 30})
+    assert not read_mapping({"TumblingWindowInSeconds": 30, "Enabled": False}).enabled
 
 
 def test_every_member_of_lambdas_request_is_known() -> None:

@@ -1,7 +1,7 @@
 """Reads the members of Lambda's CreateEventSourceMapping.
 
 Each member is taken, or named in `EventSourceMapping.ignored`, or refused as Lambda refuses it for a DynamoDB stream. A
-member that is null counts as absent.
+tumbling window is refused too, since it changes the events. A member that is null counts as absent.
 """
 
 from typing import Any, Final
@@ -96,6 +96,11 @@ def _is_ignored(name: str, given: dict[str, Any]) -> bool:
         what, low, high, unit = _ONLY_DEFAULT[name]
         number = _integer(name, given[name])
         check_within(what, number, low, high, unit)
+        if name == "TumblingWindowInSeconds" and number and given.get("Enabled") is not False:
+            raise BadMapping(
+                f"triggers have no tumbling windows, so the events would lack window and state: remove {name}, or call"
+                " the handler without a window, as --trigger TABLE=HANDLER does"
+            )
         return number != low
     if name == "DestinationConfig":
         return bool(_destination(given)) and failure_url(given) is None
