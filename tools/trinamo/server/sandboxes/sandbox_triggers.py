@@ -210,6 +210,8 @@ def _read(sandbox: Sandbox, members: dict[str, Any]) -> TriggerSpec:
         raise BadControlRequest("the table belongs to another account")
     try:
         mapping, on_failure = read_mapping(members), failure_url(members)
+        return TriggerSpec(
+            address.name, members.get("Function", ""), mapping, on_failure, region=address.region
+        )
     except BadMapping as error:
         raise BadControlRequest(str(error)) from None
-    return TriggerSpec(address.name, members.get("Function", ""), mapping, on_failure, region=address.region)

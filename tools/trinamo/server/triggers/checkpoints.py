@@ -9,6 +9,7 @@ The item "group NAME" | "names" has the `record` of a group of triggers, as JSON
 """
 
 import itertools
+import re
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Final
 
@@ -54,6 +55,8 @@ class Checkpoints:
         self._unsaved: set[tuple[str, str]] = set()
         self._loaded: set[str] = set()
         self._groups: dict[str, _Group] = {}  # by the name of a trigger
+        self._to_hide: dict[str, str] = {}
+        self._hiding = trio.Lock()
 
     def __repr__(self) -> str:
         return f"<Checkpoints {len(self._checkpoints)}{'' if self._ask is None else ' stored'}>"
@@ -67,6 +70,11 @@ class Checkpoints:
         found = next((each for each in self._groups.values() if each.name == group), None)
         self._groups[trigger] = found or _Group(group, unnumbered)
         self._groups[trigger].triggers[trigger] = mapping
+
+    def hide(self, url: str, name: str) -> None:
+        """Replace a URL in the stored names before their next use. Up to 0.18.0 they had its query, for every client to read."""
+        if self._ask is not None:
+            self._to_hide[url] = name
 
     def clear(self) -> None:
         """Remove all checkpoints, because all tables were removed."""
@@ -144,6 +152,11 @@ class Checkpoints:
 
     async def _stored_name(self, ask: Ask, trigger: str) -> str:
         """Return the name under which a trigger stores checkpoints, once the record of its group is stored."""
+        if self._to_hide:
+            async with self._hiding:
+                for url, name in list(self._to_hide.items()):
+                    await _rename_items(ask, url, name)
+                    del self._to_hide[url]
         if (group := self._groups.get(trigger)) is None:
             return trigger
         if not group.is_saved:
@@ -260,3 +273,24 @@ class Checkpoints:
         except ApiError as error:
             if error.code != "ResourceInUseException":
                 raise
+
+
+async def _rename_items(ask: Ask, url: str, name: str) -> None:
+    """Move the items whose stored name has a URL. It may be repeated after a crash."""
+    whole_url = re.compile(re.escape(url) + r'(?![^- "])')  # a number, a Region or an account may follow
+    table, start = {"TableName": CHECKPOINT_TABLE}, dict[str, Any]()
+    while True:
+        try:
+            page = await ask("Scan", {**table, **start, "ConsistentRead": True})
+        except ApiError as error:
+            if error.code != "ResourceNotFoundException":
+                raise
+            return
+        for item in page["Items"]:
+            if whole_url.search(item["trigger"]["S"]):
+                moved = {key: {"S": whole_url.sub(lambda _: name, value["S"])} for key, value in item.items()}
+                await ask("PutItem", {**table, "Item": moved})
+                await ask("DeleteItem", {**table, "Key": {key: item[key] for key in ("trigger", "shard")}})
+        if "LastEvaluatedKey" not in page:
+            return
+        start = {"ExclusiveStartKey": page["LastEvaluatedKey"]}

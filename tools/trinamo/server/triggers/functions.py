@@ -3,6 +3,7 @@
 A call returns the function's reply. It raises `FunctionFailed` for every kind of failure.
 """
 
+import hashlib
 import inspect
 import re
 from collections.abc import Awaitable, Callable, Mapping
@@ -100,8 +101,11 @@ class LocalHandler:
 
 
 def name_of(handler: Callable[..., Any] | str) -> str:
-    """Return the name of a function, or its URL."""
-    return handler if isinstance(handler, str) else getattr(handler, "__name__", repr(handler))
+    """Return the name of a function, or its URL. A digest replaces the query, which may be a secret."""
+    if not isinstance(handler, str):
+        return getattr(handler, "__name__", repr(handler))
+    address, _, query = handler.partition("?")
+    return f"{address}#{hashlib.sha256(ascii(query).encode()).hexdigest()[:6]}" if query else handler
 
 
 def python_function(handler: Callable[..., Any]) -> Function:
@@ -159,7 +163,7 @@ def url_function(url: str) -> Function:
     from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
     from trinamo.client.network.transport import Unsent
 
-    client = HttpClient(SystemEnvironment(), keep=False)
+    client, name = HttpClient(SystemEnvironment(), keep=False), name_of(url)
     # Shards are read at the same time, and the emulator refuses a call while another is in progress.
     turn = trio.Lock() if url.endswith(_EMULATOR_PATH) else nullcontext()
 
@@ -169,10 +173,10 @@ def url_function(url: str) -> Function:
             async with turn:
                 response = await client.request(url, headers, orjson.dumps(event), seconds_max=TIMEOUT_S)
         except (Unsent, Unreachable) as error:
-            raise NotInvoked(f"{url}: {error}") from error
+            raise NotInvoked(f"{name}: {error}") from error
         except EXCHANGE_ERRORS as error:
-            raise FunctionFailed(f"{url}: {error}") from error
-        return _reply(url, response.status, response.headers, response.body)
+            raise FunctionFailed(f"{name}: {error}".replace(url, name)) from error
+        return _reply(name, response.status, response.headers, response.body)
 
     return call
 

@@ -46,6 +46,7 @@ CATCH_UP_MAX_S: Final = 10.0  # a handler's process may have to start
 ADVANCE_WAIT_MAX_S: Final = 2.0  # a test may block its own function, to let records expire
 HANDLER: Final = re.compile(r"(?!.*://)(.*[/\\])?([\w-]+\.)+[^\W\d]\w*")
 """A handler on the command line: FOLDER/MODULE.FUNCTION, where the folder is optional."""
+_LOGIN: Final = re.compile(r"https?://[^/?#]*@")
 
 
 def function_of(handler: Handler) -> Function:
@@ -70,9 +71,12 @@ class TriggerSpec:
     handler: LocalHandler | None = None
     """The handler to run, in place of a URL."""
 
+    def __attrs_post_init__(self) -> None:
+        _refuse_login(self.url, self.on_failure)
+
     @property
     def function_name(self) -> str:
-        return self.url if self.handler is None else self.handler.name
+        return name_of(self.url) if self.handler is None else self.handler.name
 
     @property
     def group(self) -> str:
@@ -82,6 +86,14 @@ class TriggerSpec:
     @property
     def effective_name(self) -> str:
         return self.name or _default_name(self.table, self.function_name)
+
+
+def _refuse_login(*handlers: Handler | None) -> None:
+    for handler in handlers:
+        if isinstance(handler, str) and _LOGIN.match(handler):
+            raise BadMapping(
+                "a trigger's URL has a login, which cannot be sent: remove it, or pass a token in the query"
+            )
 
 
 def _default_name(table: str, handler: Handler) -> str:
@@ -163,6 +175,9 @@ class Triggers:
 
         Raises `BadMapping` if there is one with the same name, unless that one `gives_way`.
         """
+        _refuse_login(handler, on_failure)
+        if isinstance(handler, str) and name_of(handler) != handler:
+            self._context.checkpoints.hide(handler, name_of(handler))
         name = name or _default_name(table, handler)
         if (rival := self.find(name)) in self._giving_way:
             if self._giving_way[rival] != handler:  # this handler has not had the earlier records
