@@ -180,6 +180,8 @@ def test_the_differences_of_all_workers_are_reported_once(moto_url, tmp_path):
         ("--upstream http://127.0.0.1:1 --processes", "--processes needs Trinamo's own nodes"),
         ("--upstream http://127.1:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
         ("--upstream http://127.1:1 --cors *", "--cors '*' needs --auth"),
+        ("--upstream http://127.0.0.1:1 --cors *", "--cors '*' needs --auth"),
+        ("--compare http://127.0.0.1:1 --host 0.0.0.0", "listening beyond loopback needs --auth"),
     ],
 )
 def test_wrong_flags_are_refused_in_one_line(flags, line):
