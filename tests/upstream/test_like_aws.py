@@ -6,6 +6,9 @@ import pytest
 import trio
 
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.remote import Remote
+from trinamo.server.upstream.engine import open_engine
+from trinamo.world import SystemClock
 from upstream.engines import front, table
 from upstream.relay import in_front_of, relayed
 
@@ -89,3 +92,68 @@ async def test_a_fixture_is_written_again_although_pitr_and_tags_need_time(autoj
         assert await cluster.return_to(checkpoint) is None
         assert "EarliestRestorableDateTime" in str(await cluster.call("DescribeContinuousBackups", NAME))
         assert (await cluster.call("ListTagsOfResource", {"ResourceArn": arn}))["Tags"]
+
+
+async def start_import(relay, cluster, seconds):
+    """Import a table that the engine does not know for some time."""
+    is_early = for_seconds(seconds)
+
+    async def begin(request):
+        created = (await relay.ask("CreateTable", request["TableCreationParameters"]))["TableDescription"]
+        return {
+            "ImportTableDescription": {
+                "ImportArn": f"{created['TableArn']}/import/1",
+                "TableId": created["TableId"],
+            }
+        }
+
+    async def describe(request):
+        return {
+            "ImportTableDescription": {"ImportStatus": "IN_PROGRESS" if is_early(request) else "COMPLETED"}
+        }
+
+    relay.on("ImportTable", begin)
+    relay.on("DescribeImport", describe)
+    relay.reject("DescribeTable", "ResourceNotFoundException", chosen=is_early)
+    await cluster.call("ImportTable", {"TableCreationParameters": table("orders")})
+
+
+@pytest.mark.slow
+async def test_a_reset_waits_for_the_table_of_an_import(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path) as cluster:
+        await start_import(relay, cluster, 30)
+        assert await cluster.reset() is None
+        assert await relay.names() == []
+
+
+@pytest.mark.slow
+async def test_the_next_run_waits_for_the_import_of_a_crashed_run(autojump_clock, tmp_path):
+    async with relayed() as relay:
+        async with in_front_of(relay, tmp_path, temporary=True) as crashed:
+            await start_import(relay, crashed, 30)
+        async with in_front_of(relay, tmp_path, temporary=True):
+            assert await relay.names() == []
+
+
+@pytest.mark.slow
+async def test_a_failed_import_is_forgotten(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path) as cluster:
+        await start_import(relay, cluster, 30)
+        await relay.ask("DeleteTable", NAME)
+        assert await cluster.reset() is None
+        relay.clear()
+        assert await cluster.reset() is None
+        assert relay.received == []
+
+
+@pytest.mark.slow
+async def test_only_the_end_of_a_run_waits_for_a_tests_busy_table(autojump_clock, tmp_path):
+    remote = {"temporary": True, "records": tmp_path}
+    async with relayed() as relay, open_engine(Remote(target=relay.url, **remote), SystemClock()) as engine:
+        await engine.send("CreateTable", table("orders"))
+        relay.reject("DeleteTable", "ResourceInUseException", chosen=for_seconds(100))
+        with trio.fail_after(15):
+            assert [await engine.reset() for _ in range(3)] == [[]] * 3
+        assert (engine.tables, len(await relay.names())) == ([], 1)
+        assert await engine.finish() == []
+        assert await relay.names() == []

@@ -90,16 +90,23 @@ class RemoteEngine:
                 return False
 
     async def reset(self) -> list[str]:
-        """Remove the tables and backups of this run. Return a line about each that is left."""
+        """Remove the tables and backups of this run. Return a line about each that is left.
+
+        A temporary run goes on with another prefix, so it leaves those that stay in use to a later reset.
+        """
+        return await self._remove_all(self._prefix or None)
+
+    async def _remove_all(self, ended_prefix: str | None) -> list[str]:
         self._change_prefix()
         await self._ownership.check_last_writes()
-        return await Removal(self.forwarder, self._record, self._clock).run()
+        return await Removal(self.forwarder, self._record, self._clock, ended_prefix).run()
 
     async def finish(self) -> list[str]:
         """End the run, and return what the user must be told."""
         target = self.remote.target
         if self.remote.temporary:
-            return [f"at {target}, {line}; the next run tries again" for line in await self.reset()]
+            left = await self._remove_all(None)
+            return [f"at {target}, {line}; the next run tries again" for line in left]
         await self._ownership.check_last_writes()
         kept = self.tables
         self._record.close(discard=True)

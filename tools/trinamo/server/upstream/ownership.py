@@ -179,10 +179,11 @@ class Ownership:
                 record.forget(name)
             raise
         tree = tree_of(answer)
-        id_ = id_of(tree.get("TableDescription") or tree.get("ImportTableDescription") or {})
+        created = tree.get("TableDescription") or tree.get("ImportTableDescription") or {}
+        id_ = id_of(created)
         # A repeated ImportTable answers with the table of the first.
         if before is None or id_ not in (None, id_of(before)):
-            record.set_table(name, id_)
+            record.set_table(name, id_, created.get("ImportArn"))
             if not self._remote.is_loopback:
                 record.unseen_until[name] = self._clock.monotonic() + UNSEEN_S
         return answer

@@ -4,6 +4,7 @@ It is a file of JSON lines in `$XDG_STATE_HOME/trinamo/runs`, named by a hash of
 
     {"table": "orders", "id": null}      before the request that creates it
     {"table": "orders", "id": "7c0e…"}   after the answer
+    {"table": "orders", "id": "7c0e…", "import": "arn:…"}
     {"backup": "arn:…"}
     {"gone": "orders"}                   a table or a backup
 
@@ -33,6 +34,8 @@ class Record:
         self.run = path.stem.partition("-")[2]
         self.tables: dict[str, str | None] = {}
         """The id of each table by its name, None as long as no answer has confirmed its creation."""
+        self.imports: dict[str, str] = {}
+        """The ARN of the import that creates a table, by the table's name."""
         self.backups: set[str] = set()
         self.unseen_until: dict[str, float] = {}
         """Until when the engine may not describe a new table, by the monotonic clock. It is not stored."""
@@ -75,8 +78,8 @@ class Record:
     def is_empty(self) -> bool:
         return not self.tables and not self.backups
 
-    def set_table(self, name: str, id_: str | None) -> None:
-        self._append({"table": name, "id": id_})
+    def set_table(self, name: str, id_: str | None, import_arn: str | None = None) -> None:
+        self._append({"table": name, "id": id_} | ({"import": import_arn} if import_arn else {}))
 
     def add_backup(self, arn: str) -> None:
         self._append({"backup": arn})
@@ -105,10 +108,13 @@ class Record:
     def _apply(self, entry: dict[str, Any]) -> None:
         if "table" in entry:
             self.tables[entry["table"]] = entry["id"]
+            if "import" in entry:
+                self.imports[entry["table"]] = entry["import"]
         elif "backup" in entry:
             self.backups.add(entry["backup"])
         else:
             self.tables.pop(entry["gone"], None)
+            self.imports.pop(entry["gone"], None)
             self.unseen_until.pop(entry["gone"], None)
             self.backups.discard(entry["gone"])
 

@@ -16,11 +16,14 @@ from trinamo.usage.charges import THROTTLING_CODES
 from trinamo.world import Clock
 
 WAIT_MAX_S: Final = 120.0  # for one table: DynamoDB deletes none that it is still creating or updating
+BETWEEN_TESTS_S: Final = (
+    10.0  # enough for a new table, whereas a new GSI can block DeleteTable for 17 minutes
+)
 PAUSE_MIN_S: Final = 0.01
 PAUSE_MAX_S: Final = 1.0
-_BUSY: Final = frozenset(
-    {"ResourceInUseException", "BackupInUseException", "LimitExceededException", *THROTTLING_CODES}
-)
+_IN_USE: Final = frozenset({"ResourceInUseException", "BackupInUseException"})
+_BUSY: Final = _IN_USE | {"LimitExceededException", *THROTTLING_CODES}
+_UNSEEN: Final = "IsUnseen"
 
 _log = Logger("trinamo.upstream")
 
@@ -44,11 +47,28 @@ class Patience:
 
 
 async def describe_new(forwarder: Forwarder, record: Record, clock: Clock, name: str) -> Tree | None:
-    """Describe a table, and wait if the engine may not know yet that the run has created it. Raises `ApiError`."""
+    """Describe a table, and wait if the engine may not know yet that the run has created it. Raises `ApiError`.
+
+    DynamoDB does not know the table of an import for half a minute. Here it is CREATING meanwhile.
+    """
     patience = Patience(clock, record.unseen_until.get(name, -math.inf) - clock.monotonic())
     while (description := await describe(forwarder, name)) is None and await patience.wait():
         pass
-    return description
+    if description is not None or name not in record.imports:
+        return description
+    if await _is_in_progress(forwarder, record.imports[name]):
+        return {"TableId": record.tables[name], "TableStatus": "CREATING", _UNSEEN: True}
+    return await describe(forwarder, name)  # the import may have just ended
+
+
+async def _is_in_progress(forwarder: Forwarder, import_arn: str) -> bool:
+    try:
+        answer = await forwarder.ask("DescribeImport", {"ImportArn": import_arn})
+    except ApiError as error:
+        if error.code != "ImportNotFoundException":
+            raise
+        return False
+    return (answer.get("ImportTableDescription") or {}).get("ImportStatus") == "IN_PROGRESS"
 
 
 @attrs.frozen(eq=False)
@@ -58,6 +78,8 @@ class Removal:
     forwarder: Forwarder
     record: Record
     clock: Clock
+    ended_prefix: str | None = None
+    """The prefix of the test that has ended, if another follows. What is in use then stays in the record without a word."""
 
     async def run(self) -> list[str]:
         """Return a line about everything that is left. It stays in the record."""
@@ -74,10 +96,18 @@ class Removal:
 
     async def _remove_patiently(self, name: str) -> None:
         patience = Patience(self.clock)
+        # Only one reset waits for it.
+        brief = Patience(
+            self.clock, BETWEEN_TESTS_S if self.ended_prefix and self.ended_prefix in name else 0
+        )
         while name in self.record.tables or name in self.record.backups:
             try:
                 await (self._remove_table(name) if name in self.record.tables else self._remove_backup(name))
             except ApiError as error:
+                if self.ended_prefix and error.code in _IN_USE:
+                    if await brief.wait():
+                        continue
+                    return
                 if error.code in _BUSY and await patience.wait():
                     continue
                 if error.code not in (NOT_FOUND, "BackupNotFoundException"):
@@ -91,6 +121,8 @@ class Removal:
         description = await describe_new(self.forwarder, self.record, self.clock, name)
         if description is None:
             return
+        if _UNSEEN in description:  # DeleteTable would not find it
+            raise ApiError("ResourceInUseException", "its import is still in progress")
         if not owns(self.record, name, description):
             is_confirmed = self.record.tables.get(name) is not None
             reason = (
