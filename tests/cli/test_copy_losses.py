@@ -1,9 +1,10 @@
-"""A copy keeps what only the target has, or says that it may be lost."""
+"""A copy keeps what only the target has, or refuses to go on."""
 
 import pytest
 import trio
 
-from cli.test_copy_rejections import COPY, STREAM, copying
+from cli.test_copy_rejections import COPY, STREAM, TAGS, copying, is_copy
+from trinamo.client.retries import is_read
 from trinamo.copying.progress import CopyFailed
 from upstream.engines import key, table
 
@@ -25,37 +26,55 @@ async def test_a_resumed_copy_keeps_and_reports_a_write_to_the_target(autojump_c
         assert (await copy.verify(repair=True)).differing == 0
 
 
-async def test_a_user_who_may_only_scan_the_target_can_resume_and_is_warned(autojump_clock):
+async def test_a_user_who_may_only_scan_the_target_resumes_only_with_repair(autojump_clock):
     async with copying(items=3) as copier:
         await copier.open()
         copier.relay.reject("BatchGetItem", "AccessDeniedException")
-        await (await copier.open()).scan()
-        assert await copier.relay.ids("copy") == ["i0", "i1", "i2"]
-        assert ["may replace an item" in each for each in copier.warnings] == [True]
+        with pytest.RaisesGroup(pytest.RaisesExc(CopyFailed, match="may not send BatchGetItem .* --repair")):
+            await (await copier.open()).scan()
+        assert await copier.relay.ids("copy") == []
+        await (await copier.open(repair=True)).scan()
+        assert (await copier.relay.ids("copy"), copier.warnings) == (["i0", "i1", "i2"], [])
 
 
-@pytest.mark.parametrize(
-    ("ours", "theirs", "warns"),
-    [
-        (None, "ends", True),
-        ("until", "ends", True),
-        ("ends", "ends", False),
-        ("ends", None, False),
-        (None, None, False),
-    ],
-)
-async def test_each_run_warns_of_a_ttl_that_only_the_target_has(autojump_clock, ours, theirs, warns):
+async def set_ttl(copier, name, attribute):
+    if attribute:
+        expiry = {"Enabled": True, "AttributeName": attribute}
+        await copier.relay.ask("UpdateTimeToLive", {"TableName": name, "TimeToLiveSpecification": expiry})
+
+
+@pytest.mark.parametrize("is_resumed", [False, True])
+@pytest.mark.parametrize("ours", [None, "until"])
+async def test_a_target_whose_ttl_would_delete_items_is_refused(autojump_clock, ours, is_resumed):
+    async with copying(Tags=TAGS) as copier:
+        await (copier.open() if is_resumed else copier.relay.ask("CreateTable", table("copy")))
+        await set_ttl(copier, "orders", ours)
+        await set_ttl(copier, "copy", "ends")
+        copier.relay.clear()
+        copier.relay.reject("DescribeTimeToLive", "ThrottlingException", times=6)
+        with pytest.raises(CopyFailed, match="has TTL on ends, unlike the source"):
+            await copier.open(repair=True)
+        assert all(is_read(*each) for each in copier.relay.received)
+
+
+@pytest.mark.parametrize(("ours", "theirs"), [("ends", "ends"), ("ends", None), (None, None)])
+async def test_a_target_without_a_ttl_of_its_own_is_accepted(autojump_clock, ours, theirs):
     async with copying() as copier:
         await copier.relay.ask("CreateTable", table("copy"))
-        for name, attribute in ("orders", ours), ("copy", theirs):
-            if attribute:
-                expiry = {"Enabled": True, "AttributeName": attribute}
-                await copier.relay.ask(
-                    "UpdateTimeToLive", {"TableName": name, "TimeToLiveSpecification": expiry}
-                )
+        await set_ttl(copier, "orders", ours)
+        await set_ttl(copier, "copy", theirs)
+        await copier.open()
+        assert copier.warnings == []
+
+
+async def test_only_a_target_that_somebody_else_has_created_must_show_its_ttl(autojump_clock):
+    async with copying() as copier:
+        copier.relay.reject("DescribeTimeToLive", "AccessDeniedException", chosen=is_copy)
         await copier.open()
         await copier.open()
-        assert sum("has TTL on ends, unlike the source" in each for each in copier.warnings) == 2 * warns
+        copier.progress.clear()
+        with pytest.raises(CopyFailed, match="may not send DescribeTimeToLive to copy"):
+            await copier.open()
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])

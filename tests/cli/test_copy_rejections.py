@@ -9,10 +9,12 @@ from trinamo.client import connect
 from trinamo.client.errors import DynamoError
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
+from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.engines import key, puts, table
 from upstream.relay import relayed
+from upstream.test_like_aws import FOREIGN_KEY, KEY_ERRORS, reject_keys
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
 TAGS = [{"Key": name, "Value": "x"} for name in ("cost", "owner", "team")]
@@ -25,10 +27,18 @@ class Copier:
 
     def __init__(self, relay, client):
         self.relay, self._client = relay, client
-        self.warnings, self.progress = [], {}
+        self.warnings, self.progress, self._ledger = [], {}, Ledger()
 
-    async def open(self, *, follow=False, rate=None):
-        plan = CopyPlan(self._client, Pace(self._client.environment, rate), 1, follow, self.warnings.append)
+    async def open(self, *, follow=False, rate=None, repair=False):
+        plan = CopyPlan(
+            self._client,
+            Pace(self._client.environment, rate),
+            1,
+            follow,
+            self.warnings.append,
+            self._ledger,
+            repair=repair,
+        )
         return await TableCopy.open(await find_table(self._client, "orders"), "copy", plan, self.progress)
 
     async def described(self):
@@ -68,6 +78,27 @@ async def test_a_target_that_rejects_every_definition_fails_with_its_first_reaso
         copier.relay.reject("CreateTable", "ValidationException")
         with pytest.raises(CopyFailed, match="the table copy: SerializationException"):
             await copier.open()
+
+
+@pytest.mark.parametrize("code", KEY_ERRORS)
+async def test_a_target_that_cannot_use_the_key_gets_the_aws_managed_key(autojump_clock, code):
+    async with copying(SSESpecification=FOREIGN_KEY) as copier:
+        reject_keys(copier.relay, code)
+        await copier.open()
+        assert (await copier.described())["SSEDescription"]["SSEType"] == "KMS"
+        assert copier.warnings == ["copy in the target lacks a setting of the source: the KMS key"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("operation", ["DescribeTimeToLive", "UpdateTimeToLive", "ListTagsOfResource"])
+async def test_a_throttle_costs_no_setting(autojump_clock, operation):
+    async with copying(Tags=TAGS) as copier:
+        expiry = {"Enabled": True, "AttributeName": "ends"}
+        await copier.relay.ask("UpdateTimeToLive", {"TableName": "orders", "TimeToLiveSpecification": expiry})
+        copier.relay.reject(operation, "ThrottlingException", times=8)
+        await copier.open()
+        assert "ends" in str(await copier.relay.ask("DescribeTimeToLive", COPY))
+        assert copier.warnings == []
 
 
 async def test_no_setting_is_dropped_because_of_an_unrelated_error(autojump_clock):

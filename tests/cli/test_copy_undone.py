@@ -20,6 +20,7 @@ from trinamo.copying.auto_scaling import scaling_origin
 from trinamo.copying.definitions import find_table
 from trinamo.copying.items import Pace
 from trinamo.copying.ledger import Ledger
+from trinamo.copying.progress import CopyFailed
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.engines import key
 
@@ -33,10 +34,10 @@ class Runs:
     def __init__(self, line, path):
         self.line, self.path, self.progress, self.undone = line, path, {}, []
 
-    async def run(self):
+    async def run(self, *, repair=False):
         caller = Caller(self.line, self.line.client.environment, Policy(pause_s=0.0))
         ledger, warn = Ledger(self.path), self.line.warnings.append
-        plan = CopyPlan(caller, Pace(caller.environment), 1, True, warn, ledger, self._add)
+        plan = CopyPlan(caller, Pace(caller.environment), 1, True, warn, ledger, self._add, repair=repair)
         try:
             copy = await TableCopy.open(await find_table(caller, "orders"), "copy", plan, self.progress)
             await copy.scan()
@@ -140,36 +141,26 @@ async def test_a_target_that_fails_at_partiql_soon_gets_no_more(
 
 
 @pytest.mark.slow
-async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock, runs, line, monkeypatch):
-    denied = refusing(line, "AccessDeniedException", "BatchExecuteStatement", "PutItem", "DeleteItem")
-    monkeypatch.setattr(line, "call", denied)
-    for id_ in "ab":
-        await line.put("orders", id_)
-    assert await runs.run() == 0
-    assert sum("may not send PutItem" in each for each in line.warnings) == 1
-    await line.put("copy", "a", **THEIRS)
-    await delete(line, "orders", "a")
-    assert await runs.run() == 1
-
-
-@pytest.mark.slow
-async def test_a_user_who_may_only_scan_the_target_can_still_follow(autojump_clock, runs, line, monkeypatch):
-    denied = refusing(line, "AccessDeniedException", "BatchGetItem")
+@pytest.mark.parametrize("denied", ["BatchGetItem", "PutItem", "DeleteItem"])
+async def test_a_copy_that_may_not_check_the_target_overwrites_it_only_with_repair(
+    autojump_clock, runs, line, monkeypatch, denied
+):
+    refuse = refusing(line, "AccessDeniedException", denied)
 
     async def call(operation, parameters):
-        return await (denied if "copy" in parameters.get("RequestItems", ()) else line.client.call)(
-            operation, parameters
-        )
+        return await (refuse if "copy" in str(parameters) else line.client.call)(operation, parameters)
 
+    await line.put("orders", "a")
     await runs.run()
-    with monkeypatch.context() as patches:
-        patches.setattr(line, "call", call)
-        for number in "12":
-            await line.put("orders", "a", version={"N": number})
-            assert await runs.run() == 0
-    assert sum("may not send BatchGetItem" in each for each in line.warnings) == 1
-    await delete(line, "orders", "a")
-    assert await runs.run() == 0
+    await line.put("copy", "a", **THEIRS)
+    await (delete(line, "orders", "a") if denied == "DeleteItem" else line.put("orders", "a", n={"N": "2"}))
+    monkeypatch.setattr(line, "call", call)
+    refusal = pytest.RaisesExc(CopyFailed, match=f"may not send {denied} to copy.* --repair")
+    with pytest.RaisesGroup(refusal, flatten_subgroups=True):
+        await runs.run()
+    assert (await line.client.call("Scan", {"TableName": "copy"}))["Items"] == [key("a") | THEIRS]
+    await runs.run(repair=True)
+    assert line.warnings == []
 
 
 @pytest.mark.slow
@@ -212,13 +203,15 @@ async def test_only_the_deletion_of_an_expired_item_is_no_write_of_another_progr
 
 
 @pytest.mark.slow
-async def test_without_its_ledger_a_copy_warns_and_accuses_nobody(autojump_clock, runs, line):
+async def test_without_its_ledger_a_copy_needs_repair_and_accuses_nobody(autojump_clock, runs, line):
     await line.put("orders", "a")
     await runs.run()
     runs.path.unlink()
     await line.put("orders", "a", version={"N": "2"})
-    assert await runs.run() == 0
-    assert "the record of earlier writes to copy is missing" in line.warnings[-1]
+    for _ in range(2):
+        with pytest.raises(CopyFailed, match=r"the record of earlier writes to copy is missing.* --repair"):
+            await runs.run()
+    assert await runs.run(repair=True) == 0
 
 
 @pytest.mark.slow

@@ -4,27 +4,36 @@
 2. The write returns the item that it replaces, which shows a write that came after the read.
 3. The ledger has the old and the new item until the write is acknowledged. So after a crash, either counts as the copy's own.
 4. A key that the ledger knows to be absent is inserted first, which is faster. If that fails, the rules above apply.
+5. If the user may not send the requests of 1 or 2, only a copy that repairs the target goes on.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final
+from typing import Any, Final
 
 import attrs
 import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.client.errors import NotAuthorized, OutcomeUnknown
-from trinamo.copying.definitions import Table, Warn
+from trinamo.copying.definitions import Table, is_denial
 from trinamo.copying.insertions import Inserter
 from trinamo.copying.items import Item, ItemState, OnItems, fingerprint, read_keys, write_states
 from trinamo.copying.ledger import ABSENT, Ledger, Written
+from trinamo.copying.progress import CopyFailed
 
 LANES: Final = 8  # concurrent writes of one task
 CLOCK_SKEW_S: Final = 300.0  # SigV4 allows as much between this machine and the target
-_DENIED: Final = "AccessDeniedException"
 
 OnUndone = Callable[[str, Item, Item | None], None]
 """Gets the name of a target, a key, and the item that another program had written there, or None if it had deleted it."""
+
+
+def unguarded(operation: str, target: Table) -> CopyFailed:
+    """Return the error for a copy that may not send what shows the writes of other programs."""
+    return CopyFailed(
+        f"you may not send {operation} to {target.name}, so the copy could undo another program's write without"
+        f" noticing: allow dynamodb:{operation} and run the same command, or give --repair"
+    )
 
 
 @attrs.define
@@ -35,7 +44,7 @@ class GuardedWriter:
     expiry: str | None
     ledger: Ledger
     on_undone: OnUndone
-    warn: Warn
+    repair: bool
     _inserter: Inserter = attrs.field(init=False)
     _may_read: bool = attrs.field(init=False, default=True)
     _may_write_singly: bool = attrs.field(init=False, default=True)
@@ -105,38 +114,34 @@ class GuardedWriter:
         self.ledger.write(self.target.name, records)
 
     async def _read(self, keys: Sequence[Item]) -> dict[bytes, Item] | None:
-        """Return None if the user may not read the keys. Earlier releases only scanned the target."""
+        """Return None if the user may not read the keys."""
         try:
             return await read_keys(self.target, keys) if self._may_read else None
         except NotAuthorized as error:
-            if error.code != _DENIED:
-                raise
-        if self._may_read:
-            self._may_read = False
-            self.warn(
-                f"you may not send BatchGetItem to {self.target.name}, so the copy may undo another program's write"
-                " without noticing"
-            )
+            self._check_denial("BatchGetItem", error)
+        self._may_read = False
         return None
 
+    def _check_denial(self, operation: str, error: NotAuthorized) -> None:
+        if not is_denial(error):
+            raise error
+        if not self.repair:
+            raise unguarded(operation, self.target) from None
+
     async def _write_one(self, state: ItemState, record: Written) -> None:
-        request = {"TableName": self.target.name, "ReturnValues": "ALL_OLD"}
+        operation = "DeleteItem" if state.item is None else "PutItem"
+        request: dict[str, Any] = {"Key": state.key} if state.item is None else {"Item": state.item}
         try:
-            if state.item is None:
-                answer = await self.target.caller.call("DeleteItem", request | {"Key": state.key})
-            else:
-                answer = await self.target.caller.call("PutItem", request | {"Item": state.item})
+            answer = await self.target.caller.call(
+                operation, request | {"TableName": self.target.name, "ReturnValues": "ALL_OLD"}
+            )
         except OutcomeUnknown:
             await write_states(self.target, [state])  # the client repeats a write that returns nothing
             return
-        except NotAuthorized:
-            await write_states(self.target, [state])  # earlier releases needed only BatchWriteItem
-            if self._may_write_singly:
-                self._may_write_singly = False
-                self.warn(
-                    f"you may not send PutItem or DeleteItem to {self.target.name}, so the copy does not notice another"
-                    " program's write that comes just before its own"
-                )
+        except NotAuthorized as error:
+            self._check_denial(operation, error)
+            self._may_write_singly = False
+            await write_states(self.target, [state])
             return
         replaced = answer.get("Attributes") or None
         if not self._is_own(replaced, record):
