@@ -82,17 +82,14 @@ def test_a_node_says_which_requests_conflict():
         assert "only among the requests that this node receives" in server.complaints()
 
 
-@pytest.mark.parametrize("flags", [["--processes"], ["--upstream", "http://127.0.0.1:1"]])
+@pytest.mark.parametrize(
+    "flags", [["--processes"], ["--upstream", "http://127.0.0.1:1"], ["--compare", "http://127.0.0.1:1"]]
+)
 def test_the_flag_is_rejected_where_it_cannot_work(flags):
     words = command("dev", "--port", "0", "--transaction-conflicts", *flags)
     ended = subprocess.run(words, capture_output=True, text=True, encoding="utf-8", timeout=60, check=False)
     assert ended.returncode == 2
     assert all(each in ended.stderr.splitlines()[-1] for each in ("--transaction-conflicts", flags[0]))
-
-
-def test_a_comparison_says_that_the_flag_has_no_effect():
-    with serving() as other, serving("--transaction-conflicts", "--compare", other.url) as server:
-        assert "--transaction-conflicts has no effect with --compare" in server.complaints()
 
 
 @pytest.mark.parametrize("function", [mock_dynamodb, simulate])

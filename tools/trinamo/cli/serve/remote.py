@@ -40,11 +40,9 @@ def read_remote(upstream: str | None, compare: str | None, allow_writes: bool) -
         _refuse(
             {"data", "processes"}, "does not work with --compare, which needs an empty cluster in one process"
         )
-        if click.get_current_context().params.get("transaction_conflicts"):
-            click.echo(
-                "--transaction-conflicts has no effect with --compare, which performs one request at a time",
-                err=True,
-            )
+        _refuse(
+            {"transaction_conflicts"}, "does not work with --compare, which performs one request at a time"
+        )
         return {"compare": _remote("--compare", compare, temporary=True), "shared": True}
     return {}
 
