@@ -16,7 +16,7 @@ from dynamodb.support.server import command, serving, wait_until
 from testing.fresh_project import pytest_run, write
 from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
 from trinamo.testing import cluster_in_thread
-from trinamo.testing.clusters.running import RunningCluster
+from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 from trinamo.testing.shared.server_run import ServerRun
 
 pytestmark = pytest.mark.slow
@@ -256,14 +256,27 @@ def test_a_server_that_stops_restores_the_oldest_held_run_and_no_run_without_a_h
         developer.control("POST", "runs")  # as an older plugin that was killed long ago
         developer.request("PutItem", {"TableName": "notes", "Item": later})
         runs = []
-        for id_ in "first", "second":
-            runs.append(ServerRun(RunningCluster(server.url, None, "us-east-1")))
+        for id_, account in ("first", None), ("second", "2" * 12):
+            runs.append(ServerRun(RunningCluster(server.url, account, "us-east-1")))
+            developer.control("POST", f"runs/{runs[-1].cluster._run}/accounts")
             developer.request("PutItem", {"TableName": "notes", "Item": {"id": {"S": id_}}})
     for each in runs:
         each.end()
     assert [each.failure for each in runs] == [None, None]
     with cluster_in_thread(nodes=1, data=tmp_path) as server:
         assert sorted(each["id"]["S"] for each in notes_at(server.url)) == ["later", "work"]
+
+
+def test_a_second_run_in_an_account_is_refused_until_the_first_has_ended():
+    with cluster_in_thread(nodes=1) as server:
+        first = ServerRun(RunningCluster(server.url, None, "us-east-1"))
+        with pytest.raises(
+            ControlRefused, match=r"another test run is using the account 0{12}.* dynamodb_account"
+        ):
+            ServerRun(RunningCluster(server.url, None, "us-east-1"))
+        ServerRun(RunningCluster(server.url, "2" * 12, "us-east-1")).end()
+        first.end()
+        ServerRun(RunningCluster(server.url, None, "us-east-1")).end()
 
 
 def test_a_run_that_was_idle_for_long_is_not_restored(tmp_path, monkeypatch):

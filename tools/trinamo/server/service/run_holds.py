@@ -48,6 +48,7 @@ class RunHolds:
         self.restores_at_stop = restores_at_stop
         self._clock = clock
         self._held: dict[ByteStream, Restore] = {}  # the newest comes last
+        self._run_ids: dict[ByteStream, str] = {}
         self._may_restart: set[ByteStream] = set()
         self._restoring = trio.Lock()
         self._connections = 0
@@ -65,16 +66,22 @@ class RunHolds:
     def is_restoring(self) -> bool:
         return self._restoring.locked()
 
+    @property
+    def run_ids(self) -> list[str]:
+        """The runs whose processes are certainly alive."""
+        return [self._run_ids[stream] for stream in self._held if stream in self._run_ids]
+
     async def wait_restored(self) -> None:
         """Wait for the restores in progress. A new run would otherwise save half-restored tables, and return to them."""
         if self.is_restoring:
             async with self._restoring:
                 pass
 
-    def add(self, restore: Restore, stream: ByteStream) -> None:
+    def add(self, run_id: str, restore: Restore, stream: ByteStream) -> None:
         """Take a connection over from the HTTP server."""
         assert self.nursery is not None
         self._connections += 1
+        self._run_ids[stream] = run_id
         self.nursery.start_soon(self._watch, restore, stream)
 
     async def stop(self) -> None:
@@ -103,6 +110,7 @@ class RunHolds:
             await self._restore(stream, "its process has ended")
         finally:
             self._connections -= 1
+            del self._run_ids[stream]
             self._may_restart.discard(stream)
             await stream.aclose()
 
