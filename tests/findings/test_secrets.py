@@ -11,6 +11,7 @@ from findings.test_commands import APP, ONE_TEST, PROGRAMS, TEMPLATE
 from testing.fresh_project import python_run, write
 from trinamo.sources.commands import run_command
 from trinamo.sources.redaction import without_secrets
+from trinamo.sources.secret_values import SecretValues
 
 FILES = {
     "t.yaml": TEMPLATE.replace("DbPassword: {", "Motto: {Type: String}, License: {NoEcho: true, "),
@@ -140,3 +141,57 @@ def test_a_file_keeps_scripts_and_test_files_but_no_value(tmp_path, monkeypatch,
     monkeypatch.setattr(sys, "argv", ["trinamo", "run", "--", *words])
     command = run_command(words, "race", [], for_file=True)
     assert shlex.split(command)[-len(words) :] == shlex.split(re.sub("<.*?>", "REDACTED", line))
+
+
+LEAKING = """
+import os, boto3
+jars = boto3.resource("dynamodb").Table("jars")
+
+def tip():
+    coins = jars.get_item(Key={"id": "a"}, ConsistentRead=True)["Item"]["coins"] + 1
+    jars.put_item(Item={"id": "a", "coins": coins, "by": os.environ["BANK_API_KEY"]})
+    return coins, os.environ["BANK_API_KEY"]
+"""
+TIPS = """
+import app, pytest, tables
+
+@pytest.mark.dynamodb(tables=[tables.table("jars")])
+def test_tip():
+    app.jars.put_item(Item={"id": "a", "coins": 0})
+    assert app.tip()[0] == 1
+"""
+
+
+@pytest.mark.slow
+def test_no_format_of_a_report_has_a_secret_of_the_environment(tmp_path):
+    write(tmp_path, {"app.py": LEAKING, "test_a.py": TIPS})
+    output = python_run(tmp_path, "-m", "pytest", *CHAOS, "--junitxml=r.xml", BANK_API_KEY="sesame-0123")
+    for report in output, *(each.read_text(encoding="utf-8") for each in tmp_path.glob("r.*")):
+        assert "REDACTED" in report
+        assert "sesame" not in report
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("Bearer abcdefghijklmnop!", "Bearer REDACTED!"),
+        ("'abcdefghij...', '...defghijklm…', '...ijklmnop'", "'REDACTED...', '...REDACTED…', '...REDACTED'"),
+        (r"""'line\nof "key"' "line\nof \"key\"" """, """'REDACTED' "REDACTED" """),
+        ("in-a-url and of-dotenv and set-later", "REDACTED and REDACTED and REDACTED"),
+        ("short customer abcd...", "short customer abcd..."),
+    ],
+)
+def test_a_secret_is_hidden_also_if_it_is_cut_or_quoted(tmp_path, monkeypatch, text, shown):
+    variables = {
+        "PAY_TOKEN": "abcdefghijklmnop",
+        "SIGNING_KEY": 'line\nof "key"',
+        "DB": "pg://a:in-a-url@db/",
+    }
+    for name, value in (
+        variables | {"PASSWORD": "short", "SORT_KEY": "customer", "PWD": str(tmp_path)}
+    ).items():
+        monkeypatch.setenv(name, value)
+    (tmp_path / ".env").write_text("APP_SECRET=of-dotenv")
+    secrets = SecretValues(tmp_path)
+    monkeypatch.setenv("LATE_TOKEN", "set-later")
+    assert secrets.hide(f"{text} {tmp_path}") == f"{shown} {tmp_path}"

@@ -25,6 +25,7 @@ The project may be in any language, so source is read with patterns and by its i
     redaction      the values that those commands hide
     sources        the code at the lines that a finding names
     statements     the whole statement around a line
+    secret_values  the secrets of the environment, which no report shows
     report_files   the report as HTML and as SARIF
 
 It may import every package but `repeats`, `templates`, `item_files`, `copying`, `sim`, `testing`, `cli` and `bench`.

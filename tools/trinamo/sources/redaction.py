@@ -60,12 +60,16 @@ _GO_FLAG: Final = (
 _TAKES_NO_VALUE: Final = r"--|-[qvxsB]+|.*=.*"
 
 
+def is_secret_name(name: str) -> bool:
+    return re.fullmatch(_SECRET_NAME, name, re.IGNORECASE) is not None
+
+
 def without_secrets(words: Sequence[str]) -> list[str]:
     """Replace each login, and each value whose name says that it is a secret."""
     name = f"(?:{'|'.join([_SECRET_NAME, *map(re.escape, sorted(no_echo_parameters))])})"
     shown = []
     for at, (before, word) in enumerate(pairwise(["", *words])):
-        follows_flag = before.startswith("--") and re.fullmatch(_SECRET_NAME, before, re.IGNORECASE)
+        follows_flag = before.startswith("--") and is_secret_name(before)
         text = HIDDEN if follows_flag and not word.startswith("-") else word
         patterns = list(_IN_URL)
         if not any(re.fullmatch(_NAMES_RESOURCE, each) for each in (before, word.partition("=")[0])):

@@ -10,6 +10,7 @@ from trinamo.findings.baseline import Baseline
 from trinamo.findings.paths import Roots
 from trinamo.findings.report import Report
 from trinamo.sources.redaction import without_template_error
+from trinamo.sources.secret_values import SecretValues
 from trinamo.sources.sources import Sources
 
 _MANIFESTS: Final = ("package.json", "pyproject.toml", "pom.xml", "build.gradle", "go.mod", "README.md")
@@ -23,7 +24,7 @@ def roots_of(project: Path) -> Roots:
 
 
 def new_report(baseline: Baseline | None, project: Path) -> Report:
-    return Report(baseline, roots_of(project), Sources(project).with_catch)
+    return Report(baseline, roots_of(project), Sources(project).with_catch, SecretValues(project).hide)
 
 
 def sarif_text(report: Report, problems: Sequence[str], files: Iterable[str | Path]) -> str:
@@ -34,7 +35,8 @@ def sarif_text(report: Report, problems: Sequence[str], files: Iterable[str | Pa
     candidates = [project / each for each in (*files, *_MANIFESTS)] + sorted(project.glob("[!.]*"))
     paths = (str(each) for each in candidates if os.path.isfile(each))
     inside = (each for each in paths if not report.roots.in_repository(each).startswith("../"))
-    return json.dumps(sarif_of(report, next(inside, "."), problem="; ".join(problems)), indent=2) + "\n"
+    problem = report.without_secrets("; ".join(problems))
+    return json.dumps(sarif_of(report, next(inside, "."), problem=problem), indent=2) + "\n"
 
 
 def html_text(report: Report, notices: Iterable[str], problems: Sequence[str], unexamined: str = "") -> str:
@@ -42,5 +44,6 @@ def html_text(report: Report, notices: Iterable[str], problems: Sequence[str], u
     from trinamo.findings.html import html_of
 
     style = (ASSETS / "style.css").read_text(encoding="utf-8")
-    shown = list(map(without_template_error, notices))
+    shown = [report.without_secrets(without_template_error(each)) for each in notices]
+    problems = list(map(report.without_secrets, problems))
     return html_of([bug.for_file() for bug in report.new()], shown, problems, style, unexamined)
