@@ -1,6 +1,4 @@
-"""A child process without an endpoint is reported. These children only print a variable, and connect to nothing."""
-
-import re
+"""A child process finds none of the developer's credentials. These children only print variables, and connect to nothing."""
 
 import pytest
 
@@ -9,42 +7,44 @@ from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
 
-HEAD = """
+CHILDREN = """
 import { exec, execFile, execFileSync, execSync, spawnSync } from "node:child_process";
+import { devNull } from "node:os";
 import { promisify } from "node:util";
 const node = process.execPath;
-const code = ["-p", "process.env.AWS_ENDPOINT_URL_DYNAMODB"];
-const start = (options) => new Promise((done) => execFile(node, code, options, (_, text) => done(text)));
-const aws = "https://dynamodb.eu-west-1.amazonaws.com";
-"""
-BODIES = {
-    "replaced": 'for (const _ of "ab") expect(await start({ env: { STAGE: "a" } })).toBe("undefined\\n");',
-    "aws": "execFileSync(node, code, { env: { ...process.env, AWS_ENDPOINT_URL_DYNAMODB: aws } });",
-    "shell": 'await promisify(exec)("cd . && node -v", { env: { PATH: process.env.PATH } });',
-    "profile": 'execSync("true", { env: { AWS_PROFILE: "work" } });',
-    "default": 'expect(execSync(`A=1 node ${code.join(" ")}`).includes("http")).toBe(!!process.env.VITEST);',
-    "quiet": """
-        await start({ env: process.env });
-        spawnSync(node, code, { env: { AWS_ENDPOINT_URL: "http://127.0.0.1:7" } });
-        execSync("echo node", { env: {} });
-        execSync("true");
-        expect(await promisify(execFile)("/bin/echo", ["a"])).toEqual({ stdout: "a\\n", stderr: "" });
-        execSync("AWS_ENDPOINT_URL=http://127.0.0.1:7 node -v");
-    """,
+const names = ["AWS_ACCESS_KEY_ID", "AWS_ENDPOINT_URL_DYNAMODB", "AWS_SHARED_CREDENTIALS_FILE", "STAGE"];
+const code = ["-p", `${JSON.stringify(names)}.map((each) => process.env[each]).join()`];
+const line = `node -p '${code[1]}'`;
+const STARTS = {
+  execSync: (...options) => execSync(line, ...options),
+  execFileSync: (...options) => execFileSync(node, code, ...options),
+  spawnSync: (...options) => spawnSync(node, code, ...options).stdout,
+  callback: (...options) => new Promise((done) => execFile(node, code, ...options, (_, text) => done(text))),
+  exec: async (...options) => (await promisify(exec)(line, ...options)).stdout,
+  execFile: async (...options) => (await promisify(execFile)(node, code, ...options)).stdout,
+};
+for (const [name, start] of Object.entries(STARTS)) {
+  test(name, async () => {
+    const seen = async (...options) => String(await start(...options)).trim();
+    process.env.STAGE = name;
+    const ofFile = names.map((each) => process.env[each]).join();
+    expect(ofFile).toMatch(/^TRINAMOBOX\\w+,http/);
+    expect([await seen(), await seen({ cwd: "." })]).toEqual([ofFile, ofFile]);
+    expect(await seen({ env: { ...process.env, STAGE: "own" } })).toBe(ofFile.replace(/\\w+$/, "own"));
+    const { PATH } = process.env;
+    expect(await seen({ env: { PATH, STAGE: "a=b" } })).toBe(`,,${devNull},a=b`);
+    expect(await seen({ env: { PATH, AWS_ACCESS_KEY_ID: "own" } })).toBe("own,,,");
+  });
 }
+"""
 
 
 @pytest.mark.soak_cases("vitest")
 @pytest.mark.parametrize("runner", RUNNERS)
-def test_each_file_with_an_unguarded_child_gets_one_line(project, recorder, runner):
-    for name, body in BODIES.items():
-        (project.folder / f"test/child-{name}.test.ts").write_text(
-            f'{HEAD}test("a", async () => {{{body}}});'
-        )
-    output = project.run(*RUNNERS[runner], "child-", TRINAMO_URL=recorder.url, AWS_PROFILE="shell")
-    named = re.findall(r"trinamo: test/child-(\w+)\.test\.ts.* can reach DynamoDB on AWS", output)
-    only_jest = ["default"] if runner == "jest" else []
-    assert sorted(named) == ["aws", *only_jest, "profile", "replaced", "shell"], output
+def test_a_child_gets_the_files_environment_or_none_of_the_files_of_aws(project, recorder, runner):
+    (project.folder / "test/children.test.ts").write_text(CHILDREN)
+    output = project.run(*RUNNERS[runner], "children", TRINAMO_URL=recorder.url, AWS_ACCESS_KEY_ID="REAL")
+    assert "6 passed" in output, output
 
 
 MOCKED = """
@@ -62,6 +62,6 @@ test("a", () => {
 """
 
 
-def test_the_mocks_and_spies_of_a_test_do_not_see_the_report(project, recorder):
+def test_the_mocks_and_spies_of_a_test_see_its_own_calls(project, recorder):
     (project.folder / "test/spied.test.ts").write_text(MOCKED)
-    assert "can reach DynamoDB on AWS" in project.run(*RUNNERS["jest"], "spied", TRINAMO_URL=recorder.url)
+    assert "1 passed" in project.run(*RUNNERS["jest"], "spied", TRINAMO_URL=recorder.url)

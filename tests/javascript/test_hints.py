@@ -126,6 +126,7 @@ describe("shared", () => {
 test("trigger", () => triggers.add("Users", ignore));
 test("stream", async () => { await triggers.add("plain", ignore); await create("plain"); });
 test("fault", () => faults.throttle({ table: "Passes" }));
+test("index", () => faults.throttle({ table: "passes", index: "by-name" }));
 fails("right", async () => { await triggers.add("users", ignore); await faults.throttle({ table: "passes" }); });
 fails("records in flight", async () => { await triggers.add("users", () => put("x", "passes")); await put("y"); });
 fails("child process", () => require("node:child_process").execFileSync("node", ["--version"], { env: process.env }));
@@ -162,7 +163,7 @@ def lines(request, workspace):
         (project.folder / f"hinted-{name}.test.js").write_text(prelude + PRELUDE + text)
     with serving("--init", str(project.folder / "hints.json")) as server:
         output = project.run(*command, "hinted-", status=1, TRINAMO_URL=server.url)
-    assert re.search(r"Tests:? +25 failed\W+19 passed", output), output
+    assert re.search(r"Tests:? +27 failed\W+18 passed", output), output
     return re.findall(r"trinamo: (.*)", output)
 
 
@@ -176,15 +177,16 @@ def test_ttl_is_named_only_if_it_deleted_an_item_before_the_faked_date_reached_i
     assert re.findall(pattern, "\n".join(lines)) == [("put", "a"), ("update", "b"), ("mocked now", "h")]
 
 
-def test_a_trigger_or_fault_that_lacks_its_table_or_stream_gets_a_line(lines):
+def test_a_trigger_or_fault_that_lacks_its_table_stream_or_index_is_named(lines):
     found = [re.sub(r'"hinted.* > ', '"', line) for line in lines if "had no effect" in line]
     missing = "never existed. The sandbox has passes, users."
-    assert [re.sub(r"(the trigger) \S+", r"\1", line) for line in found] == [
+    assert {re.sub(r"(the trigger) \S+", r"\1", line) for line in found} == {
         f'the trigger of "trigger" had no effect, because the table Users {missing}',
         'the trigger of "stream" had no effect, because the table plain has no stream enabled.',
         f'the fault throttle of "fault" had no effect, because the table Passes {missing}',
         f"the trigger had no effect, because the table never {missing}",
-    ]
+        'the fault throttle of "index" had no effect, because the table passes has no index by-name.',
+    }
 
 
 def test_a_test_that_a_wrong_table_name_has_failed_gets_the_tables(lines):

@@ -50,6 +50,22 @@ def test_tests_are_isolated_and_one_that_misses_earlier_data_gets_a_hint(project
     assert body["at"][0] == "src/notes.js:7:add"
 
 
+IDLE_FAULT = """
+import { faults } from "trinamo";
+import { test } from "./runner.js";
+test("misspelled", () => faults.throttle({ table: "note" }));
+test("later", () => faults.throttle({ table: "notes" }));
+"""
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_a_fault_whose_table_never_existed_fails_the_run_after_all_its_tests(project, runner):
+    (project.folder / "test/fault.js").write_text(IDLE_FAULT)
+    output = project.run(*RUNNERS[runner], "test/fault.js", status=1, RUNNER=runner)
+    assert "the table note never existed" in output
+    assert "later" in output
+
+
 @pytest.mark.parametrize(
     "runner",
     [pytest.param("mocha", marks=pytest.mark.soak), pytest.param("ava", marks=pytest.mark.soak), "node:test"],

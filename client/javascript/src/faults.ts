@@ -61,9 +61,10 @@ async function add(verb: string, fields: object): Promise<Fault> {
     if (!fault) throw new Error(`trinamo: the fault ${id} has ended, so its count is no longer known`);
     return fault.fired;
   };
-  const { table } = fields as Selection;
+  const { table, index } = fields as Selection;
   const hasFired = () => fired().then(Boolean, () => false);
-  const use = table && { subject: `the fault ${verb}`, table, needsStream: false, test: running?.test.name, hasFired };
+  const test = running?.test.name;
+  const use = table && { subject: `the fault ${verb}`, table, index, needsStream: false, test, hasFired };
   if (use) namedTables.watch(use);
   return {
     id,

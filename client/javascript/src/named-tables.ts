@@ -1,10 +1,12 @@
-/** Reports the triggers and faults whose table never existed. A table may be created later, so no name can be rejected. */
+/** Finds the triggers and faults whose table never existed. A table may be created later, so no name can be rejected. */
 
 import type { Sandbox } from "./sandbox.js";
 
 export interface Known {
   tables: string[];
   streams: string[];
+  /** Of each table that still exists. */
+  indexes: Record<string, string[]>;
   complete: boolean;
 }
 
@@ -13,6 +15,8 @@ export interface Use {
   subject: string;
   /** A name or an ARN. */
   table: string;
+  index?: string | undefined;
+  /** A trigger needs one. It only gets a line, because it may serve other tests. */
   needsStream: boolean;
   /** Undefined in shared setup. Any test of the file may then create the table. */
   test: string | undefined;
@@ -21,6 +25,9 @@ export interface Use {
 }
 
 const LISTED_MAX = 10;
+
+/** A test has passed without its fault. */
+export class IdleFault extends Error {}
 
 export class NamedTables {
   /** The uses that have lacked their table or stream so far, each with whether its table has existed. */
@@ -36,24 +43,30 @@ export class NamedTables {
     this.#unmet.delete(use);
   }
 
-  /** Call this before each reset that ends a test, and before the sandbox is deleted. */
-  async check(ending: "test" | "file"): Promise<void> {
-    if (!this.#unmet.size) return;
+  /** Call this before each reset that ends a test, and before the sandbox is deleted. Returns the error of a fault. */
+  async check(ending: "test" | "file"): Promise<IdleFault | undefined> {
+    if (!this.#unmet.size) return undefined;
     const known = await this.sandbox.send<Known>("GET", "/tables");
-    if (!known.complete) return this.#unmet.clear();
+    if (!known.complete) this.#unmet.clear();
+    let idle: IdleFault | undefined;
     for (const [use, hadTable] of this.#unmet) {
       const name = /:table\/([^/]+)/.exec(use.table)?.[1] ?? use.table;
       const hasTable = hadTable || known.tables.includes(name);
       this.#unmet.set(use, hasTable);
-      const isMet = use.needsStream ? known.streams.includes(name) : hasTable;
+      const hasIndex = !use.index || (known.indexes[name]?.includes(use.index) ?? true);
+      const isMet = use.needsStream ? known.streams.includes(name) : known.tables.includes(name) && hasIndex;
       if (isMet || (await use.hasFired?.())) this.forget(use);
       else if (use.test !== undefined || ending === "file") {
         this.forget(use);
-        const reason = hasTable ? "has no stream enabled" : `never existed. ${listed(known.tables)}`;
+        const lack = use.needsStream ? "has no stream enabled" : `has no index ${use.index}`;
+        const reason = hasTable ? lack : `never existed. ${listed(known.tables)}`;
         const place = use.test === undefined ? "" : ` of "${use.test}"`;
-        process.stderr.write(`trinamo: ${use.subject}${place} had no effect, because the table ${name} ${reason}.\n`);
+        const line = `trinamo: ${use.subject}${place} had no effect, because the table ${name} ${reason}.`;
+        if (use.needsStream) process.stderr.write(`${line}\n`);
+        else idle ??= new IdleFault(line);
       }
     }
+    return idle;
   }
 }
 

@@ -31,7 +31,7 @@ export function patchNetwork(): void {
   patch(http, "request", redirected);
   patch(https, "request", redirected);
   patchConnections();
-  watchUnseenClients(AWS_HOST);
+  watchUnseenClients();
   syncBuiltinESMExports();
 }
 

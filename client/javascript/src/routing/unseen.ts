@@ -1,14 +1,14 @@
 /** Notices clients whose requests this package cannot see. They find the sandbox in the environment. */
 
 import { channel } from "node:diagnostics_channel";
-import { watchChildren } from "./children.js";
+import { guardChildren } from "./children.js";
 import { shared } from "./shared.js";
 
-export function watchUnseenClients(awsHost: RegExp): void {
+export function watchUnseenClients(): void {
   if (shared.channels) return;
   shared.channels = ["child_process", "worker_threads", "undici:request:create"].map(channel);
   for (const each of shared.channels) each.subscribe(notice);
-  watchChildren(awsHost, notice);
+  guardChildren(notice);
 }
 
 /** Such a client may outlive its test. */

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { isMainThread } from "node:worker_threads";
 import { intercept } from "../chaos/intercept.js";
+import { IdleFault } from "../named-tables.js";
 import type { Test } from "../plan.js";
 import { TestFile } from "../test-file.js";
 import { requireMethods } from "./methods.js";
@@ -54,7 +55,7 @@ export async function adaptAva(folder: string): Promise<void> {
     if (file.repeater) (runner as Runner).notifyTimeoutUpdate(REPEATS_MAX_MS);
     await file.begin(test, () => isInBody);
     const hasPassed = await proceed(args);
-    await file.end(test, hasPassed ? "passed" : "failed");
+    await file.end(test, hasPassed ? "passed" : "failed").catch(failFile);
     return hasPassed;
   });
   intercept(prototype, "runSingle", async (proceed, args) => {
@@ -65,7 +66,14 @@ export async function adaptAva(folder: string): Promise<void> {
     isInBody = false;
     return result;
   });
+  const close = () => file.close().catch(failFile);
   intercept(prototype, "emit", (proceed, args) =>
-    args[0] === "finish" ? file.close().then(() => proceed(args)) : proceed(args),
+    args[0] === "finish" ? close().then(() => proceed(args)) : proceed(args),
   );
+}
+
+/** AVA has reported the test by now. It fails a file for an unhandled rejection, and runs the other tests. */
+function failFile(error: unknown): void {
+  if (!(error instanceof IdleFault)) throw error;
+  void Promise.reject(error);
 }

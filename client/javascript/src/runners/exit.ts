@@ -2,15 +2,22 @@
 
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { IdleFault } from "../named-tables.js";
 import { shared } from "../routing/shared.js";
 import { control, TIMEOUT_MS } from "../server/control.js";
 
 export function deleteSandboxAtExit(): void {
   process.once("beforeExit", () => {
     process.off("exit", deleteNow);
-    shared.file?.close().catch((error) => process.stderr.write(`${error.message}\n`));
+    shared.file?.close().catch(report);
   });
   process.once("exit", deleteNow);
+}
+
+/** Prints an error that belongs to no running test. A fault without its table also fails the process. */
+export function report(error: Error): void {
+  process.stderr.write(`${error.message}\n`);
+  if (error instanceof IdleFault) process.once("exit", () => Reflect.set(process, "exitCode", process.exitCode || 1));
 }
 
 /** After `process.exit`, only another process can send a request. */

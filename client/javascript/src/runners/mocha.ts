@@ -8,6 +8,7 @@ import { realTimers } from "../chaos/attempt.js";
 import { intercept } from "../chaos/intercept.js";
 import type { Repeater } from "../chaos/repeater.js";
 import { isStoppedError } from "../effects/uses.js";
+import { IdleFault } from "../named-tables.js";
 import { Suite, type Test } from "../plan.js";
 import { TIMEOUT_MS } from "../server/control.js";
 import { TestFile } from "../test-file.js";
@@ -41,6 +42,7 @@ interface Block {
 interface Runner {
   test: Runnable;
   failures: number;
+  fail(test: Runnable, error: Error): void;
   on(event: "fail", listener: (failed: Runnable & { type: string }) => void): void;
 }
 
@@ -102,7 +104,11 @@ function prepare(root: Block, runner: Runner): void {
   const end = () => {
     if (runner.test.isPending()) return file.end(running(), "skipped");
     const hasPassed = runner.test.state === "passed" && runner.failures === earlierFailures;
-    return file.end(running(), hasPassed ? "passed" : "failed", [runner.test.err]);
+    const { test } = runner;
+    return file.end(running(), hasPassed ? "passed" : "failed", [test.err]).catch((error) => {
+      if (!(error instanceof IdleFault)) throw error;
+      runner.fail(test, error); // a failed hook would end the run
+    });
   };
   root.getHooks("beforeAll").unshift(hook(root, () => file.enter(file.suite)));
   root.getHooks("beforeEach").unshift(hook(root, begin));

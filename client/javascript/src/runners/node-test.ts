@@ -5,10 +5,11 @@
 
 import { createHook } from "node:async_hooks";
 import { intercept } from "../chaos/intercept.js";
+import { IdleFault } from "../named-tables.js";
 import type { Suite, Test } from "../plan.js";
 import type { Outcome } from "../sandbox.js";
 import { TestFile } from "../test-file.js";
-import { deleteSandboxAtExit } from "./exit.js";
+import { deleteSandboxAtExit, report } from "./exit.js";
 import { requireMethods } from "./methods.js";
 
 interface Task {
@@ -73,7 +74,10 @@ function adapt(prototype: object): void {
   });
   intercept(prototype, "postRun", (proceed, args, task) => {
     if (running && running.task === task) {
-      ending = file.end(running.test, outcomeOf(running.task), [running.task.error]);
+      ending = file.end(running.test, outcomeOf(running.task), [running.task.error]).catch((error) => {
+        if (!(error instanceof IdleFault)) throw error;
+        report(error); // the test's result is final by now
+      });
       running = undefined;
     }
     return proceed(args);

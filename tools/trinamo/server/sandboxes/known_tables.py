@@ -4,8 +4,8 @@ A trigger or a fault may name a table that is created later, so a wrong name can
 names with these tables when the test ends.
 """
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 from trinamo.gateway.control_routes import Tree
 
@@ -36,3 +36,9 @@ def known_tables(present: Sequence[tuple[str, bool]], deleted: Sequence[Tree]) -
         "streams": sorted({name for name, has_stream in present if has_stream}),
         "complete": all(part["is_complete"] for part in deleted),
     }
+
+
+def index_names(creation: Mapping[str, Any]) -> list[str]:
+    """Return the names of all indexes in a request of CreateTable, or in a table's description."""
+    lists = (value for name, value in creation.items() if name.endswith("Indexes"))
+    return sorted(index["IndexName"] for each in lists for index in each)

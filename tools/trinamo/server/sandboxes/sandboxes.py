@@ -34,7 +34,7 @@ from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.majority import majority_node
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.copies import needed_tables
-from trinamo.server.sandboxes.known_tables import known_tables
+from trinamo.server.sandboxes.known_tables import index_names, known_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
@@ -218,7 +218,7 @@ class Sandboxes:
         return report
 
     async def known_tables(self, id_: str) -> Tree:
-        """Return the `tables` that a sandbox has had since its last reset, and those of them that have had `streams`."""
+        """Return the `tables` that a sandbox has had since its last reset, those that have had `streams`, and their `indexes`."""
         self._find(id_)
         # Only this process's own view is read, so that a test's faults and crashes cannot delay its end.
         records = live_node(self._cluster).view.owned_by(id_)
@@ -231,7 +231,11 @@ class Sandboxes:
             for each in self._initial_tables
         ]
         deleted = list(filter(None, await self._everywhere("deleted tables", id_=id_)))
-        return known_tables([*created, *initial], deleted)
+        indexes = {each.name: index_names(each.creation) for each in self._initial_tables}
+        for spec in (each.spec for each in records if each.is_visible):
+            names = [index.name for index in (*spec.local_indexes, *spec.partitioned_indexes)]
+            indexes[spec.name] = sorted({*names, *indexes.get(spec.name, ())})
+        return known_tables([*created, *initial], deleted) | {"indexes": indexes}
 
     async def checkpoint(self, id_: str) -> int:
         """Keep the present tables for later resets, and return the number of this checkpoint."""
