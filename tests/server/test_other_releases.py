@@ -14,7 +14,7 @@ import last_release
 import other_release
 from actor.simulated import simulated
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, python_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, python_run, write
 from trinamo.base import LinkDown
 from trinamo.base.release import RELEASE
 from trinamo.cli.main import run
@@ -79,7 +79,7 @@ async def test_a_node_with_another_protocol_is_refused_and_named_once(network, g
 @pytest.mark.parametrize("flags", [[], ["--dynamodb-chaos"], ["--dynamodb-advice"]])
 def test_the_plugin_refuses_the_server_before_it_changes_anything(server, tmp_path, flags):
     write(tmp_path, {"test_a.py": TEST})
-    output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}", *flags)
+    output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, *flags)
     assert re.search(line(f"the server at {server.url}", "pytest"), output), output
     assert flags or len(output.strip().splitlines()) <= 3, output
     shown = server.view("cluster")

@@ -33,6 +33,9 @@ sys.addaudithook(refuse)
 # pytest-trio imports Hypothesis if it is installed, which takes a fifth of a short run of pytest.
 NO_HYPOTHESIS = 'raise ModuleNotFoundError("tests/testing/fresh_project.py hides it", name="hypothesis")'
 
+DEFAULT_ACCOUNT = "-odynamodb_account=000000000000"
+"""Lets a run use the tables of a running server's other clients."""
+
 TABLES = """
 def table(name, **more):
     return {

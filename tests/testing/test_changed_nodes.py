@@ -5,7 +5,7 @@ from unittest.mock import patch
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from trinamo.testing import cluster_in_thread
 
 pytestmark = pytest.mark.slow
@@ -172,7 +172,7 @@ def test_a_cached_tcp_url_and_an_open_client_outlast_a_change_of_nodes(tmp_path)
 def test_a_running_server_loses_the_nodes_that_a_test_has_added(tmp_path):
     write(tmp_path, {"test_nodes.py": IMPORTS + AT_SERVER})
     with serving() as server:
-        output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}")
+        output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}", DEFAULT_ACCOUNT)
         assert "\n2 passed in" in output, output
         assert len(server.view("cluster")["nodes"]) == 3
 

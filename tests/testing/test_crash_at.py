@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from trinamo.client import Add, DynamoError, OutcomeUnknown, Policy, connect
 from trinamo.faults import InvalidFault
 from trinamo.faults.steps import recently_added
@@ -232,7 +232,9 @@ def test_pytest_names_a_fault_that_never_fired_and_a_clock_that_jumps(tmp_path):
 def test_pytest_names_a_fault_that_never_fired_on_a_running_server(tmp_path):
     write(tmp_path, {"test_a.py": SUITE})
     with serving() as server:
-        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-k", "not virtual")
+        printed = pytest_run(
+            tmp_path, f"-odynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, "-k", "not virtual"
+        )
     assert "3 passed, 1 deselected, 1 error" in printed, printed
     assert (printed.count("never fired"), printed.count(NOTICE)) == (1, 1), printed
     assert "start the server with --partitions" in printed, printed

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +54,7 @@ def test_a_fault_test_may_come_first(tmp_path):
 def test_the_same_holds_on_a_running_server(tmp_path, arguments):
     order = ["marker", "sharing", "copy", "sharing", "mock", "marker", "marker", "copy"]
     with serving() as server:
-        files = "--ignore=test_switched.py", f"-odynamodb_endpoint={server.url}"
+        files = "--ignore=test_switched.py", f"-odynamodb_endpoint={server.url}", DEFAULT_ACCOUNT
         if arguments:  # a sandbox has its own account and keys
             order = [each for each in order if each in ("copy", "sharing")]
         run_in_order(tmp_path, order, *files, *arguments)

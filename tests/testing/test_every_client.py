@@ -340,7 +340,10 @@ put(client("http", os.environ["DYNAMODB"], "local"), "notes", "c")
 
 
 def test_a_command_with_the_url(dynamodb_url):
-    subprocess.run([sys.executable, "-c", "", dynamodb_url], check=True)
+    script = "from test_a import *; import boto3; assert names(boto3.client('dynamodb', endpoint_url=sys.argv[1])) == []"
+    subprocess.run([sys.executable, "-c", script, dynamodb_url], check=True)
+    with pytest.raises(Exception, match="it has its own keys"):
+        subprocess.run([sys.executable, "-c", "", dynamodb_url], env=os.environ | {"AWS_ACCESS_KEY_ID": "for-s3"})
 """
 UNUSED_ACCOUNT = """
 
@@ -371,8 +374,61 @@ def test_a_reset_by_a_subprocess():
 def test_clients_stay_in_the_account_of_the_tests(run, server):
     printed = run(AT_THE_SERVER + UNUSED_ACCOUNT, f"-odynamodb_endpoint={server.url}", ACCOUNT)
     assert "20 passed in" in printed, printed
-    assert f"{server.tcp_url}. DYNAMODB has that URL" in printed
-    assert "test_a_command_with_the_url has started a subprocess that can change" in printed
+    assert "has started a subprocess" not in printed
+
+
+def test_a_run_without_an_account_or_a_sandbox_is_refused(run, server):
+    for flags in (), ("-n1",):
+        printed = run("def test_a(): pass", f"-odynamodb_endpoint={server.url}", *flags)
+        assert printed.strip().startswith("ERROR: dynamodb_endpoint needs dynamodb_account"), printed
+
+
+def test_an_account_that_only_seems_separate_is_refused(run):
+    with cluster_in_thread(nodes=1, shared=True) as shared:
+        printed = run("def test_a(dynamodb_url): pass", f"-odynamodb_endpoint={shared.url}", ACCOUNT)
+    assert "with --shared, the account 111111111111 has your own tables" in printed, printed
+
+
+WHOLE_SERVER = """
+from trinamo.testing.clusters.running import RunningCluster
+
+def test_clock(dynamodb_cluster):
+    with pytest.raises(Exception, match="would also expire the data of notes"):
+        dynamodb_cluster.clock.advance("30d")
+
+def test_restore(dynamodb_cluster):
+    developer = RunningCluster(dynamodb_cluster.url, "000000000000", "us-east-1")
+    snapshot = dynamodb_cluster.snapshot()
+    developer.request("CreateTable", table("meanwhile"))
+    dynamodb_cluster.restore(snapshot)
+    developer.request("DeleteTable", {"TableName": "meanwhile"})
+"""
+
+
+def test_neither_the_clock_nor_a_restore_reaches_other_accounts(run, server):
+    assert "2 passed in" in (printed := run(WHOLE_SERVER, f"-odynamodb_endpoint={server.url}", ACCOUNT)), (
+        printed
+    )
+
+
+def test_the_clock_advances_if_the_run_restores_all_tables(run):
+    tests = "@notes\ndef test_a(dynamodb_cluster): assert dynamodb_cluster.clock.advance(5) == 5"
+    with cluster_in_thread(nodes=1) as empty:
+        assert "1 passed in" in (printed := run(tests, f"-odynamodb_endpoint={empty.url}", ACCOUNT)), printed
+
+
+URL_IN_CODE = """
+os.environ["AWS_ACCESS_KEY_ID"] = "testing"
+
+def test_a():
+    script = "import boto3; assert boto3.client('dynamodb', endpoint_url=open(0).read()).list_tables()['TableNames'] == []"
+    subprocess.run([sys.executable, "-c", script], input=dev("http"), text=True, check=True)
+"""
+
+
+@pytest.mark.parametrize("flag", [ACCOUNT, "--dynamodb-advice"])
+def test_a_subprocess_with_the_url_in_its_code_has_the_key_of_the_tests(run, server, flag):
+    assert "1 passed" in (printed := run(URL_IN_CODE, f"-odynamodb_endpoint={server.url}", flag)), printed
 
 
 def test_clients_stay_in_the_sandbox(run, server):
@@ -387,6 +443,17 @@ def test_a_subprocess_gets_the_copy_that_chaos_has_made_of_the_server(run, serve
     assert "1 passed" in printed, printed
 
 
+WITH_AUTH = """
+@notes
+def test_a():
+    import boto3
+    put(boto3.client("dynamodb"), "notes")
+    command = [sys.executable, "-c", "import os; print(os.environ['AWS_ENDPOINT_URL_DYNAMODB'], end='')"]
+    assert subprocess.check_output(command, text=True) == os.environ["AWS_ENDPOINT_URL_DYNAMODB"]
+    assert subprocess.check_output(command, env=os.environ | {"AWS_ACCESS_KEY_ID": "other"}).endswith(b":0")
+"""
+
+
 def test_a_server_with_auth_takes_no_account_from_the_path(run, tmp_path):
     keys = tmp_path / "keys"
     keys.write_text("[tests]\naws_access_key_id = 111111111111\naws_secret_access_key = secret\n")
@@ -395,8 +462,8 @@ def test_a_server_with_auth_takes_no_account_from_the_path(run, tmp_path):
             RunningCluster(f"{guarded.url}/_account/{OTHER_WORK}", "111111111111", "us-east-1").request(
                 "ListTables", {}
             )
-        tests = "def test_a(dynamodb_url): subprocess.run([sys.executable, '-c', ''])"
-        printed = run(tests, f"-odynamodb_endpoint={guarded.url}", ACCOUNT)
+        flags = f"-odynamodb_endpoint={guarded.url}", ACCOUNT
+        printed = run(WITH_AUTH, *flags, AWS_ACCESS_KEY_ID="111111111111")
     assert "1 passed in" in printed, printed
     assert "takes the account only from the key" in printed
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from testing.test_data_of_scopes import KEYS, with_all_pairs
 
 pytestmark = pytest.mark.slow
@@ -100,7 +100,7 @@ def test_each_probe_passes_after_each_other(tmp_path):
 
 def test_each_probe_passes_after_each_other_at_a_server_with_processes(tmp_path):
     with serving("--processes") as server:
-        run_pairs(tmp_path, PROBES, "-o", f"dynamodb_endpoint={server.url}", AT_SERVER="1")
+        run_pairs(tmp_path, PROBES, "-o", f"dynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, AT_SERVER="1")
 
 
 def test_the_trigger_of_a_fixture_serves_the_tests_that_request_it(tmp_path):

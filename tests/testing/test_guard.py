@@ -239,19 +239,19 @@ CODE = 'import os, sys; sys.exit("AWS_ENDPOINT_URL_DYNAMODB" in os.environ)'
 
 
 def test_isolated(pytestconfig):
-    is_guarded = pytestconfig.getini("dynamodb_strict_guard")
+    is_guarded = pytestconfig.getini("dynamodb_strict_guard") or pytestconfig.getini("dynamodb_real_credentials")
+    assert is_guarded or os.environ["AWS_ACCESS_KEY_ID"] == "test"
     assert subprocess.call([sys.executable, "-X", "utf8", "-uS", "-c", CODE]) == is_guarded
     assert bool(os.system(f"PYTHONPATH=src {sys.executable} -S -c '{CODE}'")) == is_guarded
     assert subprocess.call(args=[sys.executable, "-c", CODE, "-S"]) == 1
 """
 
 
-@pytest.mark.parametrize("strict", [False, True])
-def test_a_subprocess_that_cannot_have_both_is_reported_or_guarded(tmp_path, strict):
+@pytest.mark.parametrize("setting", ["strict_guard=false", "strict_guard=true", "real_credentials=true"])
+def test_a_subprocess_that_cannot_have_both_has_made_up_keys_or_is_guarded(tmp_path, setting):
     write(tmp_path, {"moto.py": "", "test_a.py": ISOLATED + USES})
-    printed = pytest_run(tmp_path, "-kisolated", f"-odynamodb_strict_guard={strict}")
+    printed = pytest_run(tmp_path, "-kisolated", f"-odynamodb_{setting}", AWS_ACCESS_KEY_ID="AKIAREAL")
     assert "1 passed" in printed, printed
-    assert printed.count("test_a.py::test_isolated has started an unguarded subprocess") == (not strict)
 
 
 UNUSUAL_CALLS = """

@@ -1,9 +1,11 @@
 """pytest's summary names the faults that had no effect, and a removed fault keeps its counts."""
 
+import re
+
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from trinamo.faults import InvalidFault
 from trinamo.testing.clusters.running import RunningCluster
 from trinamo.testing.clusters.sandboxed import SandboxedCluster
@@ -14,7 +16,7 @@ SUITE = """
 import boto3, pytest
 from tables import *
 
-pytestmark = pytest.mark.dynamodb(tables=[table("seats")])
+pytestmark = pytest.mark.dynamodb(tables=[table("seats"), table("seat")])
 
 @pytest.mark.parametrize("turn", [1, 2])
 @pytest.mark.parametrize("name", ["seats", "seat"])
@@ -54,7 +56,48 @@ def test_unmatched_and_spent_faults_are_named(tmp_path):
 
 
 def test_an_unmatched_fault_of_a_running_server_is_named(tmp_path, url):
-    assert notices(tmp_path, f"-odynamodb_endpoint={url}") == [UNMATCHED]
+    assert notices(tmp_path, f"-odynamodb_endpoint={url}", DEFAULT_ACCOUNT) == [UNMATCHED]
+
+
+TARGETS = """
+import boto3, pytest
+from tables import *
+
+INDEX = {"IndexName": "by-id", "KeySchema": table("")["KeySchema"], "Projection": {"ProjectionType": "ALL"}}
+pytestmark = pytest.mark.dynamodb(tables=[table("seats", GlobalSecondaryIndexes=[INDEX])])
+
+@pytest.mark.parametrize("fields", [{"table": "seat"}, {"table": "seats", "index": "byid"}, {"index": "other"}])
+def test_misspelled(dynamodb_faults, fields):
+    dynamodb_faults.throttle(**fields)
+
+def test_unused(dynamodb_faults):
+    dynamodb_faults.throttle(table="seats", index="by-id")
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_later(dynamodb_faults, is_deleted):
+    dynamodb_faults.throttle(table="brief")
+    boto3.client("dynamodb").create_table(**table("brief"))
+    if is_deleted:
+        boto3.client("dynamodb").delete_table(TableName="brief")
+
+@pytest.fixture(scope="class")
+def wide(dynamodb_class):
+    for name in "second", "never":
+        dynamodb_class.faults.throttle(table=name)
+
+class TestWide:
+    def test_first(self, wide): pass
+    def test_second(self, wide): boto3.client("dynamodb").create_table(**table("second"))
+"""
+
+
+@pytest.mark.parametrize("at_server", [False, True])
+def test_a_test_fails_if_the_table_or_index_of_its_fault_never_existed(tmp_path, url, at_server):
+    write(tmp_path, {"test_a.py": TARGETS})
+    printed = pytest_run(tmp_path, "-rN", f"-odynamodb_endpoint={url * at_server}", DEFAULT_ACCOUNT)
+    assert "3 failed, 5 passed, 1 error in" in printed, printed
+    lacks = re.findall(r"because the (.*) never existed", printed)
+    assert lacks == ["table never", "table seat", "index byid", "index other"]
 
 
 @pytest.mark.parametrize("in_sandbox", [False, True])

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.plugin import pytest_addoption
 from trinamo.testing.pytest_hooks.modes import DECISIONS, RunMode
@@ -112,17 +112,49 @@ def nothing_lasting(dynamodb_cluster):
     with dynamodb_cluster.acting_as(ALLOW), dynamodb_cluster.usage():
         stock()
 
-@once
-def test_fixture(sim, everything): sim.together(put)
+@pytest.mark.usefixtures("everything")
+@pytest.mark.dynamodb(nodes=3, throttling=True)
+class TestInherited:
+    @once
+    def test_it(self, sim): sim.together(put)
 
 @pytest.mark.dynamodb(nodes=3, mode="settled", throttling=False)
 @simulate(faults=[], runs=1, nodes=3)
 def test_no_loss(sim, nothing_lasting): sim.together(put)
 
+"""
+OWN_SETTINGS = """
+@pytest.fixture(scope="module")
+def role(dynamodb_module):
+    with dynamodb_module.acting_as(ALLOW):
+        yield
+
+@pytest.fixture
+def slow(dynamodb_faults): dynamodb_faults.throttle(operation="DeleteItem")
+
+@pytest.fixture
+def indirect(slow): pass
+
+@once
+def test_fixture(sim, indirect): sim.together(put)
+
 @pytest.mark.dynamodb(nodes=3, throttling=True)
 @once
 def test_marker(sim): sim.together(put)
+
+@once
+def test_wide_fixture(sim, role): sim.together(put)
 """
+
+
+@pytest.mark.slow
+def test_a_simulated_test_fails_if_it_asks_for_what_simulate_ignores(tmp_path):
+    run(tmp_path, "def test_files(): pass")
+    write(tmp_path, {"test_it.py": HEAD + OWN_SETTINGS})
+    printed = pytest_run(tmp_path)
+    assert "3 failed in" in printed, printed
+    reasons = re.findall(r"^simulate ignores (.*): remove that", printed, re.MULTILINE)
+    assert reasons == ["the fault throttle", "nodes=3 and throttling=True", "acting_as()"]
 
 
 @pytest.mark.slow
@@ -131,11 +163,11 @@ def test_the_summary_names_what_simulate_ignores_and_what_a_reset_has_ended(tmp_
     methods = "split", "credentials", "clock.advance", "acting_as", "usage", "least_policy"
     assert set(notices(printed)) == {
         ENDED,
-        *(f"simulate ignores {name}() in test_fixture." for name in methods),
-        "simulate ignores the fault throttle in test_fixture.",
-        "simulate ignores nodes=3 in test_marker.",
-        "simulate ignores throttling=True in test_marker.",
-        "simulate ignores --dynamodb-usage in test_fixture and 2 more.",
+        *(f"simulate ignores {name}() in TestInherited::test_it." for name in methods),
+        "simulate ignores the fault throttle in TestInherited::test_it.",
+        "simulate ignores nodes=3 in TestInherited::test_it.",
+        "simulate ignores throttling=True in TestInherited::test_it.",
+        "simulate ignores --dynamodb-usage in TestInherited::test_it and 1 more.",
     }
     assert without_data(printed) == []
 
@@ -250,7 +282,9 @@ def test_an_upstream_names_the_mode_and_the_records_that_a_trigger_loses(tmp_pat
 @pytest.mark.slow
 def test_a_running_server_names_the_seed_and_the_data_that_simulate_lacks(tmp_path, url):
     suite = "@once\ndef test_changed(sim, last_copy): put()\n@once\ndef test_same(sim): put()"
-    printed = run(tmp_path, WIDE + suite, "-o", f"dynamodb_endpoint={url}", "--dynamodb-seed=0")
+    printed = run(
+        tmp_path, WIDE + suite, "-o", f"dynamodb_endpoint={url}", DEFAULT_ACCOUNT, "--dynamodb-seed=0"
+    )
     assert notices(printed) == [
         "a running server ignores --dynamodb-seed in TestWide::test_first and 2 more.",
         "simulate ignores --dynamodb-seed in test_changed and 1 more.",
@@ -262,9 +296,20 @@ def test_a_running_server_names_the_seed_and_the_data_that_simulate_lacks(tmp_pa
 @pytest.mark.slow
 def test_a_request_at_import_does_not_cost_the_sandbox_in_silence(tmp_path, url):
     write(tmp_path, {"conftest.py": "import boto3; boto3.client('dynamodb').list_tables()"})
-    printed = run(tmp_path, "def test_it(): put()", "-o", f"dynamodb_endpoint={url}", "--dynamodb-advice")
+    printed = run(
+        tmp_path,
+        "def test_it(): put()",
+        "-o",
+        f"dynamodb_endpoint={url}",
+        DEFAULT_ACCOUNT,
+        "--dynamodb-advice",
+    )
     [notice] = notices(printed)
     assert "came before the sandbox" in notice
+    assert "send it in a fixture" in pytest_run(
+        tmp_path, f"-odynamodb_endpoint={url}", DEFAULT_ACCOUNT, "-n2"
+    )
+    assert "needs dynamodb_account" in pytest_run(tmp_path, f"-odynamodb_endpoint={url}", "--dynamodb-advice")
 
 
 @pytest.mark.slow
@@ -315,13 +360,14 @@ def test_plain(): put()
 def test_transaction_conflicts_work_at_a_server_or_are_named(tmp_path, url):
     with serving("--transaction-conflicts") as server:
         endpoint = "-o", f"dynamodb_endpoint={server.url}"
-        for options in (), ("--dynamodb-advice",):
-            printed = run(tmp_path, CONFLICTS, *endpoint, *options)
+        for option in DEFAULT_ACCOUNT, "--dynamodb-advice":
+            printed = run(tmp_path, CONFLICTS, *endpoint, option)
             assert "2 passed" in printed
             assert notices(printed) == []
         printed = run(tmp_path, CONFLICTS, *endpoint, "--dynamodb-chaos")
     assert notices(printed) == [
         f"{RunMode.COPY.value} ignores the server's --transaction-conflicts in test_plain."
     ]
-    printed = run(tmp_path, CONFLICTS, "--dynamodb-compare", url)
-    assert notices(printed) == ["a comparison ignores transaction_conflicts=True in test_marked."]
+    printed = pytest_run(tmp_path, "-rs", "--dynamodb-compare", url)
+    assert "a comparison ignores transaction_conflicts=True" in printed
+    assert "1 passed, 1 skipped in" in printed

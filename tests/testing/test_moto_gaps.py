@@ -115,5 +115,5 @@ def test_only_the_mapping_of_a_stream_gets_a_warning(printed):
 
 
 def test_only_a_rejection_of_our_key_is_explained(printed):
-    assert printed.count("load_dotenv(override=True)") == 1, printed
-    assert printed.index("load_dotenv(override=True)") < printed.index("test_its_own_key")
+    assert printed.count("set dynamodb_real_credentials") == 1, printed
+    assert printed.index("set dynamodb_real_credentials") < printed.index("test_its_own_key")

@@ -123,9 +123,8 @@ def test_the_same_client_finds_a_cluster_in_another_mode():
     application.order({"id": "a"}, None)
 
 
-def test_credentials_of_other_services_are_kept(dynamodb_url):
-    assert os.environ["AWS_ACCESS_KEY_ID"] == "AKIAREAL"
-    assert os.environ["AWS_SECRET_ACCESS_KEY"] == "real"
+def test_credentials_of_other_services_are_made_up(dynamodb_url):
+    assert os.environ["AWS_ACCESS_KEY_ID"] == os.environ["AWS_SECRET_ACCESS_KEY"] == "test"
     assert os.environ["AWS_EC2_METADATA_DISABLED"] == "true"
 """
 

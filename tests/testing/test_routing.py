@@ -4,6 +4,7 @@ import pytest
 
 from testing.fresh_project import pytest_run, write
 from trinamo.testing import cluster_in_thread
+from trinamo.testing.clusters.running import RunningCluster
 
 pytestmark = pytest.mark.slow
 
@@ -344,25 +345,18 @@ def test_an_issued_key_keeps_its_policy_at_a_running_server_with_an_account(tmp_
     assert "1 passed in" in printed, printed
 
 
-def test_a_run_without_its_own_account_says_that_it_undoes_all_writes(tmp_path):
-    write(tmp_path, {"test_a.py": "def test_a(dynamodb_url): ..."})
-    with cluster_in_thread(nodes=1) as server:
-        for flag, notices in ("-x", 1), ("-odynamodb_account=111111111111", 0), ("--collect-only", 0):
-            printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", flag)
-            assert printed.count("also those of other clients") == notices, printed
-
-
 def test_a_running_server_answers_the_tests_and_is_left_as_it_was(tmp_path):
     write(tmp_path, {"pyproject.toml": SETTINGS, "infra/my template.yaml": TEMPLATE})
     with cluster_in_thread() as server:
         write(tmp_path, {"test_a.py": f"{CONFIGURED}    assert dynamodb_cluster.url == {server.url!r}\n"})
-        server.load(THEIRS)
-        server.request("PutItem", {"TableName": "theirs", "Item": {"id": {"S": "work"}}})
+        owner = RunningCluster(server.url, "210987654321", "us-east-1")
+        owner.load(THEIRS)
+        owner.request("PutItem", {"TableName": "theirs", "Item": {"id": {"S": "work"}}})
         assert "3 passed in" in (printed := pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}")), (
             printed
         )
         assert [each["name"] for each in server.describe()["tables"]] == ["theirs"]
-        assert server.request("Scan", {"TableName": "theirs"})["Count"] == 1
+        assert owner.request("Scan", {"TableName": "theirs"})["Count"] == 1
         assert all(node["alive"] for node in server.describe()["nodes"])
         assert server.clock.advance(0) == 0
     printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", "-x")

@@ -1,4 +1,4 @@
-"""However a run at a running server ends, the developer's tables are restored, or the user was told that they would not be."""
+"""However a run at a running server ends, the developer's tables are restored, or the user is told that they were not."""
 
 import re
 import select
@@ -13,7 +13,7 @@ from socketserver import BaseRequestHandler, ThreadingTCPServer
 import pytest
 
 from dynamodb.support.server import command, serving, wait_until
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.clusters.running import ControlRefused, RunningCluster
@@ -22,8 +22,6 @@ from trinamo.testing.shared.server_run import ServerRun
 pytestmark = pytest.mark.slow
 with_signals = pytest.mark.skipif(sys.platform == "win32", reason="it sends signals")
 
-PROMISE = "this run undoes all writes"
-NAMED = "this run undoes the writes to the table notes at"
 NOT_UNDONE = "this run could not undo its writes"
 SECONDS_MAX = 20
 # It has the URL in its code, and needs no SDK, which would take longer to import than the run takes.
@@ -65,12 +63,11 @@ def end_server(number):
         except ConnectionError:
             pass
 """
-# The run ends in the writer's test. A project whose application writes has a later test with a fixture.
+# The run ends in the writer's test.
 WRITERS = {
     "test": "def test_a(dynamodb_cluster):\n    by_test(dynamodb_cluster)\n    ENDING\n",
     "subprocess": "def test_a():\n    by_subprocess()\n    ENDING\n",
-    "application": "def test_a():\n    by_application()\n    ENDING\n"
-    "@pytest.mark.skip\ndef test_b(dynamodb_url): ...\n",
+    "application": "def test_a(dynamodb_url):\n    by_application()\n    ENDING\n",
 }
 ENDINGS = {
     "normally": "pass",
@@ -127,7 +124,9 @@ def run(folder, server, tests, *flags):
     if hasattr(server, "process"):
         variables["SERVER_PID"] = str(server.process.pid)
     with application(developer_at(server.url)) as url:
-        return pytest_run(folder, f"-odynamodb_endpoint={server.url}", *flags, APPLICATION=url, **variables)
+        return pytest_run(
+            folder, f"-odynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, *flags, APPLICATION=url, **variables
+        )
 
 
 @with_signals
@@ -148,41 +147,16 @@ def test_the_tables_are_restored_or_the_user_is_told(tmp_path, ending, writer):
     assert ending.startswith("SIG") or re.search(r" in [\d.]+s$", printed), printed  # no traceback follows
     if ending == "the server is killed":
         assert left == []
-        assert "stay if the server is killed" in printed or "may stay if pytest or the server" in printed
         assert printed.count(NOT_UNDONE) == 1, printed
     else:
         assert left == [WORK], printed
         assert NOT_UNDONE not in printed
-        assert ending.startswith("SIG") or NAMED in printed, printed
 
 
-def test_a_run_of_unit_tests_leaves_other_writes_alone_and_promises_nothing(tmp_path):
+def test_a_run_of_unit_tests_leaves_other_writes_alone(tmp_path):
     with cluster_in_thread(nodes=1) as server:
-        printed = run(tmp_path, server, "def test_a(): by_application()")
+        assert "1 passed" in run(tmp_path, server, "def test_a(): by_application()")
         assert notes_at(server.url) == []
-    assert PROMISE not in printed
-    assert f"writes to {server.url} stay until" in printed
-
-
-EARLIER_TEST = """
-def test_a(): by_application()
-
-@pytest.mark.parametrize("_", range(2))
-def test_b(dynamodb_cluster, _):
-    assert dynamodb_cluster.request("Scan", {"TableName": "notes"})["Items"] == []
-    dynamodb_cluster.request("PutItem", {"TableName": "notes", "Item": {"id": {"S": "b"}}})
-    dynamodb_cluster.reset()
-    assert dynamodb_cluster.request("Scan", {"TableName": "notes"})["Items"] == []
-"""
-
-
-def test_what_an_application_writes_before_the_first_fixture_lasts_until_the_end_of_the_run(tmp_path):
-    with cluster_in_thread(nodes=1) as server:
-        printed = run(tmp_path, server, EARLIER_TEST)
-        assert notes_at(server.url) == [WORK]
-        assert server.describe()["runs"] == []
-    assert "3 passed" in printed, printed
-    assert PROMISE in printed
 
 
 OWN_TABLES = """
@@ -210,7 +184,8 @@ def test_a_run_that_writes_only_its_own_tables_names_none(tmp_path, flag):
 @pytest.mark.parametrize("flag", [ACCOUNT, "-n2"])
 def test_a_run_with_its_own_account_names_the_developers_tables_that_a_subprocess_has_changed(tmp_path, flag):
     with cluster_in_thread(nodes=1) as server:
-        printed = run(tmp_path, server, "def test_a(): by_subprocess()", flag)
+        own_keys = "subprocess.run([sys.executable, '-S', '-c', 'import os; os.environ.update(AWS_ACCESS_KEY_ID=\"own\"); import script'])"
+        printed = run(tmp_path, server, f"def test_a(): {own_keys}", flag)
         assert notes_at(server.url) == []
     assert f"the writes to the table notes in your own account at {server.url} stay" in printed, printed
 
@@ -290,7 +265,7 @@ def test_a_run_that_was_idle_for_long_is_not_restored(tmp_path, monkeypatch):
         assert notes_at(server.url) == [WORK]
 
 
-def test_a_run_behind_an_http_proxy_has_no_hold_and_says_so():
+def test_a_run_behind_an_http_proxy_has_no_hold_and_restores_at_its_end():
     with cluster_in_thread(nodes=1) as server:
         address = "127.0.0.1", int(server.url.rpartition(":")[2])
 
@@ -313,8 +288,7 @@ def test_a_run_behind_an_http_proxy_has_no_hold_and_says_so():
         with listening(Proxy) as url:
             proxied = ServerRun(RunningCluster(url, None, "us-east-1"))
             developer_at(server.url)
-            assert proxied.exception == "pytest is killed or the server stops"
-            assert proxied.changes() == (["notes"], [])
+            assert proxied._hold is None
             proxied.end()
         assert server.describe()["tables"] == []
 
@@ -338,10 +312,10 @@ def test_a_tcp_proxy_that_closes_its_connections_undoes_nothing_during_the_run(t
             for each in forwarded:  # as at an idle timeout
                 with suppress(OSError):
                     each.shutdown(socket.SHUT_RDWR)
-            tunneled.end(restores=False)
+            tunneled.cluster._end_run()
     with cluster_in_thread(nodes=1, data=tmp_path) as server:
         assert notes_at(server.url) == [WORK]
-    assert tunneled.exception == "pytest is killed or the server stops"
+    assert tunneled._hold is None
 
 
 def test_a_run_that_begins_while_a_killed_run_is_restored_keeps_the_restored_tables():
@@ -401,7 +375,7 @@ def test_a_server_of_the_tests_restores_at_its_teardown_but_not_at_a_restart(tmp
     start = command("dev", "--nodes=1", "--data=data", "--port", url.rpartition(":")[2])
     tests = (OWN_SERVER + tests).replace("URL", url).replace("COMMAND", repr(start))
     write(tmp_path, {"script.py": SCRIPT.replace("URL", url), "test_a.py": tests})
-    printed = pytest_run(tmp_path, f"-odynamodb_endpoint={url}", **SHELL)
+    printed = pytest_run(tmp_path, f"-odynamodb_endpoint={url}", DEFAULT_ACCOUNT, **SHELL)
     assert re.search(r"1 passed in [\d.]+s$", printed), printed
     assert (NOT_UNDONE in printed) == (left == []), printed
     with cluster_in_thread(nodes=1, data=tmp_path / "data") as server:

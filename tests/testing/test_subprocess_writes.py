@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from dynamodb.support.server import serving
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import DEFAULT_ACCOUNT, pytest_run, write
 from testing.test_every_client import ACCOUNT, NOTES, OTHER_WORK, SHELL, WORK
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.clusters.running import RunningCluster
@@ -56,7 +56,7 @@ def with_work(url, *accounts):
 
 def run(folder, url, tests, *flags):
     write(folder, {"script.py": SCRIPT, "test_a.py": HEAD + tests})
-    printed = pytest_run(folder, f"-odynamodb_endpoint={url}", *flags, **SHELL)
+    printed = pytest_run(folder, f"-odynamodb_endpoint={url}", DEFAULT_ACCOUNT, *flags, **SHELL)
     assert f"{tests.count('def test_')} passed in" in printed.splitlines()[-1], printed
     return printed
 
@@ -175,6 +175,10 @@ def test_the_url_in_a_command():
     command = [sys.executable, "script.py", "delete", os.environ["AWS_ENDPOINT_URL_DYNAMODB"]]
     assert subprocess.run(command).returncode == 1
     assert os.system(subprocess.list2cmdline(command)) != 0
+def test_the_url_in_its_code():
+    code = "import sys; sys.argv[1:] = 'delete', input(); import script"
+    url = os.environ["AWS_ENDPOINT_URL_DYNAMODB"]
+    assert subprocess.run([sys.executable, "-c", code], input=url, text=True).returncode == 1
 """
 
 
@@ -185,15 +189,7 @@ def test_a_rejected_run_gives_subprocesses_a_spare_account_and_empties_it(tmp_pa
             tmp_path, server.url, REJECTED + "def test_own(): assert script('migrate') == 0", *flags
         )
     assert printed.count("got another URL in its variables and its command") == 1, printed
-    assert "A URL in its code or its files still reaches your tables" in printed
     assert "Bearer TOKEN" in printed
-
-
-def test_a_rejected_run_warns_of_a_subprocess_whose_url_it_cannot_replace(tmp_path):
-    tests = "def test_a(): subprocess.run([sys.executable, '-S', '-c', ''], env={}, check=True)"
-    with serving("--nodes", "1", "--control-token", "unknown") as server:
-        printed = run(tmp_path, server.url, tests)
-    assert f"can change your own tables at {server.url}, if its code or its files have that URL" in printed
 
 
 def test_a_server_whose_accounts_share_their_tables_has_no_spare_account(tmp_path):
@@ -241,7 +237,7 @@ def test_a_script_can_wait_for_a_server_whose_port_is_already_open(tmp_path):
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     tests = STARTING_CONTAINER.replace("PORT", str(port))
-    assert "has started" not in run(tmp_path, f"http://127.0.0.1:{port}", tests)
+    assert "has started" not in run(tmp_path, f"http://127.0.0.1:{port}", tests, SANDBOX)
 
 
 SHORT_WAITS = """
@@ -258,44 +254,10 @@ def test_a():
 def test_subprocesses_wait_in_full_only_once_for_a_server_that_is_suspended(tmp_path):
     requests = []
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        run(tmp_path, f"http://127.0.0.1:{silent.getsockname()[1]}", SHORT_WAITS)
+        run(tmp_path, f"http://127.0.0.1:{silent.getsockname()[1]}", SHORT_WAITS, SANDBOX)
         silent.setblocking(False)
         with suppress(BlockingIOError):
             while True:
                 with silent.accept()[0] as connection:
                     requests.append(connection.recv(200))
-    assert sum(b"/runs " in each for each in requests) == 1, requests
-
-
-IN_ANOTHER_ACCOUNT = """
-from trinamo.testing.clusters.running import RunningCluster
-
-FIRST_KEY = os.environ["AWS_ACCESS_KEY_ID"]
-
-@pytest.fixture(scope="session", autouse=True)
-def own_account():
-    {command}
-    os.environ["AWS_ACCESS_KEY_ID"] = "111111111111"
-
-def test_a(dynamodb_url):
-    boto3.session.Session().client("dynamodb").create_table(**tables.table("own"))
-    developer = RunningCluster(dynamodb_url, FIRST_KEY, "us-east-1")
-    {check}
-"""
-
-
-def test_a_fixture_can_leave_the_developers_account_after_a_subprocess_without_writes(tmp_path):
-    write_of_the_developer = 'developer.request("DeleteTable", {"TableName": "notes"})'
-    tests = IN_ANOTHER_ACCOUNT.format(command="other_command()", check=write_of_the_developer)
-    with cluster_in_thread(nodes=1) as server:
-        developer = RunningCluster(server.url, None, "us-east-1")
-        developer.request("CreateTable", NOTES)
-        run(tmp_path, server.url, tests)
-        assert developer.describe()["tables"] == []
-
-
-def test_a_migration_before_a_change_of_the_account_lasts_for_the_run(tmp_path):
-    check = 'assert developer.request("ListTables", {})["TableNames"] == ["notes", "orders"]'
-    tests = IN_ANOTHER_ACCOUNT.format(command='assert script("migrate") == 0', check=check)
-    with cluster_in_thread(nodes=1) as server, with_work(server.url):
-        run(tmp_path, server.url, tests)
+    assert sum(b"/version " in each for each in requests) == 1, requests

@@ -36,7 +36,6 @@ def test_a_script():
     assert "ResourceNotFoundException" in done.stderr
 """
 SAME_URL = "import subprocess\ndef test_a(): assert '_account' not in subprocess.getoutput('echo $DB')"
-COMMAND = "import subprocess, sys\ndef test_a(dynamodb_url): subprocess.run([sys.executable, '-c', ''])"
 
 
 @pytest.mark.slow
@@ -94,23 +93,31 @@ def test_a_unit_test_does_not_wait_for_a_server_that_never_responds(tmp_path):
     assert "1 passed in" in printed, printed
 
 
+OTHER_SERVER = """
+import os, subprocess, sys
+def test_a(dynamodb_url):
+    seen = subprocess.check_output([sys.executable, "-S", "-c", "import os; print(os.environ['DYNAMO_URL'])"], text=True)
+    print("replaced" if seen.strip() == dynamodb_url else "stays" if seen.strip() == os.environ["DYNAMO_URL"] else seen)
+"""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("is_open", [True, False])
-def test_a_notice_names_another_local_server_only_if_it_listens(tmp_path, is_open):
-    write(tmp_path, {"test_a.py": COMMAND})
+@pytest.mark.parametrize(("is_open", "is_listed"), [(True, False), (True, True), (False, False)])
+def test_a_variable_that_names_another_server_gets_the_cluster(tmp_path, is_open, is_listed):
+    write(tmp_path, {"test_a.py": OTHER_SERVER})
     with socket.socket() as port:
         port.bind(("127.0.0.1", 0))
         if is_open:
             port.listen()
-        printed = pytest_run(tmp_path, DYNAMODB_ENDPOINT=f"http://localhost:{port.getsockname()[1]}")
-    assert "1 passed" in printed, printed
-    assert ("can change your own tables" in printed) == is_open, printed
+        url = f"http://localhost:{port.getsockname()[1]}"
+        printed = pytest_run(tmp_path, "-s", f"-odynamodb_other_endpoints={url * is_listed}", DYNAMO_URL=url)
+    assert printed.startswith("replaced" if is_open and not is_listed else "stays"), printed
 
 
 @pytest.mark.slow
-def test_a_notice_names_another_host_without_asking_it(tmp_path):
-    write(tmp_path, {"test_a.py": COMMAND})
-    assert "can change your own tables" in pytest_run(tmp_path, DYNAMODB_ENDPOINT="http://db.invalid:8000")
+def test_a_variable_that_names_another_host_gets_the_cluster_without_a_question_to_that_host(tmp_path):
+    write(tmp_path, {"test_a.py": OTHER_SERVER})
+    assert pytest_run(tmp_path, "-s", DYNAMO_URL="http://db.invalid:8000").startswith("replaced")
 
 
 def test_a_pool_can_pickle_the_patched_functions():

@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from testing.fresh_project import DEFAULT_ACCOUNT
 from testing.simulation.support import ITEMS, Runner, add, fails, passes, plan_in, table
 from testing.simulation.test_under_pytest import HERE, replay_commands, run_pytest, timelines
 from trinamo.testing import cluster_in_thread
@@ -97,7 +98,7 @@ def test_the_tables_of_fixtures_on_a_running_server(tmp_path):
     (tmp_path / "test_it.py").write_text(IN_TWO_REGIONS)
     with cluster_in_thread(nodes=1) as server:
         _, output = run_pytest(
-            tmp_path, "--trinamo", f"-odynamodb_endpoint={server.url}", AWS_ENDPOINT_URL=""
+            tmp_path, "--trinamo", f"-odynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, AWS_ENDPOINT_URL=""
         )
     assert "1 passed in" in output, output
     assert "the fixtures have several tables named items" in output

@@ -96,8 +96,17 @@ class ClusterFaults(VerbMethods[Fault]):
                 raise InvalidFault(f"there is no sandbox {sandbox!r}")
             checked = within(sandbox, checked)
         fault = self._injector.add(known, checked)
-        watch(verb, given, partial(miss_of, fault))
+        watch(verb, given, partial(miss_of, fault), self._indexes)
         return fault
+
+    def _indexes(self, _: str | None) -> dict[str, set[str]] | None:
+        """Return the indexes of each table that any node knows. The pytest plugin calls this in its own thread."""
+        found: dict[str, set[str]] = {}
+        nodes = self._cluster.nodes
+        for spec in (record.spec for node in nodes for record in node.view.tables.values()):
+            indexes = *spec.local_indexes, *spec.partitioned_indexes
+            found.setdefault(spec.name, set()).update(each.name for each in indexes)
+        return found if nodes else None
 
     def _add_crash(self, verb: Verb, fields: dict[str, Any]) -> Fault:
         if self._cluster.processes is not None:

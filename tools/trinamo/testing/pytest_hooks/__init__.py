@@ -36,8 +36,9 @@ to `workeroutput` in `pytest_sessionfinish`, and merge them in `pytest_testnoded
     simulations, simulated_fixtures, run_output     connect `simulate` to pytest
     kept_options                                    builds the command that runs a failed test again
     notices, missed_faults, unfired_crashes         show notices; add those about faults without an effect
-    undone_writes                                   says which writes a run undoes at a running server
-    ignored, modes, fixture_settings, cluster_state   add those about settings that a test does not get
+    fault_targets                                   fails a test whose fault names a table that never existed
+    server                                          checks a running server, and names the writes that stay there
+    ignored, modes, fixture_settings, cluster_state   fail a test, or add a notice, for a setting that it does not get
     trio_twins, unsupported                         explain the problems that other libraries cause
     failures                                        what a failure shows about its cause, for hints
 

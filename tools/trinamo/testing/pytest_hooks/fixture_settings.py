@@ -23,8 +23,9 @@ from typing import Any, Final
 import attrs
 import pytest
 
-from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES
-from trinamo.testing.pytest_hooks.marks import BLOCK_FIXTURE
+from trinamo.testing.patches.pytest import fixture_arguments, fixture_definitions
+from trinamo.testing.pytest_hooks.detection import FIXTURES, WIDE_FIXTURES
+from trinamo.testing.pytest_hooks.marks import BLOCK_FIXTURE, is_simulated
 from trinamo.testing.pytest_hooks.modes import Setting
 from trinamo.testing.shared.cluster import SharedCluster
 
@@ -50,19 +51,28 @@ class FixtureSettings:
     def __init__(self, shared: SharedCluster) -> None:
         self._shared = shared
         self._wide: list[_WideFixture] = []
+        self._added: dict[str, set[Setting]] = {}
+        """What the latest setup of each fixture has added to `_state`."""
 
     @pytest.hookimpl(wrapper=True, trylast=True)  # after the reset that gives the fixture its data
     def pytest_fixture_setup(
         self, fixturedef: Any, request: pytest.FixtureRequest
     ) -> Generator[None, object, object]:
         __tracebackhide__ = True
-        # Watch only the project's wide fixtures that may have the cluster, which they get through one of WIDE_FIXTURES.
-        is_wide = fixturedef.scope != "function" and fixturedef.argname not in WIDE_FIXTURES
-        if not (is_wide and fixturedef.argnames) or WIDE_FIXTURES.isdisjoint(request.fixturenames):
+        # Watch only the project's fixtures that may have the cluster. A wide one gets it through one of WIDE_FIXTURES.
+        is_wide = fixturedef.scope != "function"
+        matters = (
+            not WIDE_FIXTURES.isdisjoint(request.fixturenames) if is_wide else is_simulated(request.node)
+        )
+        if not (matters and fixturedef.argnames) or fixturedef.argname in FIXTURES:
             return (yield)
-        before = self._faults_and_clock()
+        before = self._state()
         value = yield
-        fixture = _WideFixture(fixturedef.argname, self.take_calls(), self._faults_and_clock() - before)
+        added = self._added[fixturedef.argname] = self._state() - before
+        if not is_wide:
+            return value
+        faults_and_clock = added - self._calls_and_blocks()
+        fixture = _WideFixture(fixturedef.argname, self.take_calls(), faults_and_clock)
         self._wide.append(fixture)
         request.addfinalizer(lambda: self._wide.remove(fixture))
         return value
@@ -78,14 +88,35 @@ class FixtureSettings:
         cluster = self._shared.cluster
         if cluster is None or not self._shared.router.is_routing:
             return set()
-        names = self.take_calls().union(*(fixture.calls for fixture in self._of(item))) - _READERS
+        found = self._state() | _methods(set().union(*(each.calls for each in self._of(item))) - _READERS)
+        self.take_calls()
+        return found
+
+    def requested(self, item: pytest.Item) -> set[Setting]:
+        """Return what was set up by the fixtures that a test requests itself, and by theirs."""
+        definitions, found = fixture_definitions(item) or {}, set[str]()
+        waiting = [*fixture_arguments(item)]
+        waiting += (name for mark in item.own_markers if mark.name == "usefixtures" for name in mark.args)
+        while waiting:
+            if (name := waiting.pop()) not in found:
+                found.add(name)
+                waiting += (needed for each in definitions.get(name, ()) for needed in each.argnames)
+        return set().union(*(self._added.get(name, ()) for name in found))
+
+    def _state(self) -> set[Setting]:
+        return self._calls_and_blocks() | self._faults_and_clock()
+
+    def _calls_and_blocks(self) -> set[Setting]:
+        if (cluster := self._shared.cluster) is None:
+            return set()
+        names = cluster._called - _READERS
         # `acting_as()` and `usage()` are context managers, which apply to a test if a fixture's `with` block is still open.
         # So these two count by the cluster's records of their open blocks, and not by their calls.
         if cluster._acting:
             names.add("acting_as")
         if cluster._usage_blocks:
             names.add("usage")
-        return _methods(names) | self._faults_and_clock()
+        return _methods(names)
 
     def ended(self, item: pytest.Item) -> Iterator[str]:
         """Yield a notice for each fault or clock of a wide fixture that this test has lost in an earlier test's reset."""

@@ -2,23 +2,23 @@
 
 The variables follow these rules:
 
-1. While tests use the cluster, the endpoint variables name it. Credentials and a Region are added if there are none.
+1. While tests use the cluster, the endpoint variables name it. The credentials are made up, and a Region is added if there is none.
 2. At other times the guard, if there is one, also sets those variables, so that no request reaches AWS. It gives way to any
    endpoint that the project chooses.
 3. moto answers only clients without an endpoint. So once moto is imported, only the subprocesses of a test get the guard's
    variables.
-4. A guarded subprocess can still use its own moto, if it runs `startup.py`. A subprocess that will not run it stays unguarded,
-   unless the guard is *strict*.
+4. A guarded subprocess can still use its own moto, if it runs `startup.py`. A subprocess that will not run it gets no endpoint,
+   and only its made-up keys keep it out of the developer's account. A *strict* guard gives it the endpoint too.
 """
 
 import os
 import sys
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from pathlib import Path
 
 from trinamo.testing.patches.processes import added_for_subprocesses
-from trinamo.testing.routing import environment, own_moto
+from trinamo.testing.routing import credentials, environment, own_moto
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.routing.fallback_regions import fallback_regions
 from trinamo.testing.routing.router import SdkRouter
@@ -34,8 +34,6 @@ class Variables:
         """The variables with the credentials of the tests' sandbox, if they have one."""
         self.is_strict = False
         """The setting `dynamodb_strict_guard` (rule 4)."""
-        self.on_unguarded: Callable[[], None] = lambda: None
-        """Is called for each subprocess that stays unguarded."""
         self.may_hide_moto = False
         """Whether the running test has a guarded subprocess that may not run `startup.py`. Its moto would then get no requests."""
         self._router = router
@@ -45,11 +43,6 @@ class Variables:
 
     def close(self) -> None:
         self._changes.close()
-
-    @property
-    def key(self) -> str:
-        """The access key for a project that has none. At a running server, the key also selects the account."""
-        return self._router.account or environment.KEY
 
     def guard(self, *, sets_variables: bool) -> None:
         """Keep botocore from AWS while the cluster is not in use, and with `sets_variables` also other SDKs."""
@@ -96,8 +89,8 @@ class Variables:
         """
         is_inherited = all(name in given for name in os.environ if name.startswith(("AWS_", "PYTEST_")))
         guard = self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
-        if guard and not self.is_strict and own_moto.skips_startup(command, given.get("PATH")):
-            self.on_unguarded()
+        is_strict = self.is_strict or self._router.keeps_credentials
+        if guard and not is_strict and own_moto.skips_startup(command, given.get("PATH")):
             return {}
         return guard | self._for_own_moto({**given, **guard}, command)
 
@@ -126,12 +119,16 @@ class Variables:
 
     @contextmanager
     def naming_cluster(self) -> Iterator[None]:
-        """Set the variables of the endpoint, and those for credentials and a Region that are missing."""
-        missing = environment.missing_credentials(self.key) | self.missing_region({})
-        with environment.changed(
-            missing | environment.endpoint_variables(self._router.url) | self.sandbox_keys
-        ):
+        """Set the variables of the endpoint, the credentials, and a Region that is missing."""
+        variables = self.missing_region({}) | environment.endpoint_variables(self._router.url)
+        with self.with_credentials(), environment.changed(variables | self.sandbox_keys):
             yield
+
+    def with_credentials(self) -> AbstractContextManager[None]:
+        """Return a context with made-up credentials, unless the project asks for the real ones."""
+        if self._router.keeps_credentials:
+            return nullcontext()
+        return credentials.made_up(self._router.account)
 
     def missing_region(self, defaults: Mapping[str, str | None]) -> dict[str, str]:
         """Return the variables for a Region that are missing. `defaults` are those that the project may still set."""

@@ -1,0 +1,79 @@
+"""Tests and their subprocesses find none of the developer's credentials. These only look at keys, and send nothing."""
+
+import pytest
+
+from testing.fresh_project import pytest_run, python_run, write
+
+pytestmark = pytest.mark.slow
+
+SHELL = {"AWS_ACCESS_KEY_ID": "REALSHELL", "AWS_SECRET_ACCESS_KEY": "REAL", "AWS_SESSION_TOKEN": "REAL"}
+FILES = {
+    ".aws/credentials": "[default]\naws_access_key_id = REALFILE\naws_secret_access_key = REAL\n",
+    ".aws/config": """
+[profile work]
+region = eu-north-1
+credential_process = program-that-prints-real-keys
+s3 =
+  addressing_style = path
+[profile admin]
+role_arn = arn:aws:iam::111111111111:role/admin
+source_profile = work
+""",
+    "keys.py": """
+import boto3
+
+def of(profile=None):
+    return list(boto3.Session(profile_name=profile).get_credentials().get_frozen_credentials())[:3]
+""",
+}
+MADE_UP = """
+import os, subprocess, sys
+from unittest import mock
+import boto3, keys
+
+AT_IMPORT = keys.of()
+MADE_UP = ["test", "test", None]
+
+def test_marked(dynamodb_url):
+    assert AT_IMPORT == keys.of() == keys.of("default") == keys.of("work") == keys.of("admin") == MADE_UP
+
+def test_a_profile_keeps_its_settings():
+    s3 = boto3.Session(profile_name="work").client("s3")
+    assert (s3.meta.region_name, s3.meta.config.s3) == ("eu-north-1", {"addressing_style": "path"})
+
+def test_an_empty_environment():
+    with mock.patch.dict(os.environ, {name: os.environ[name] for name in ("HOME", "USERPROFILE")}, clear=True):
+        assert keys.of() == MADE_UP
+
+def test_subprocesses():
+    for env in None, {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}:
+        subprocess.run([sys.executable, "-c", f"import keys; assert keys.of() == {MADE_UP}"], env=env, check=True)
+"""
+
+
+def test_the_variables_and_all_profiles_have_made_up_keys(tmp_path):
+    write(tmp_path, FILES | {"test_a.py": MADE_UP})
+    assert "4 passed in" in (printed := pytest_run(tmp_path, **SHELL)), printed
+
+
+@pytest.mark.parametrize(("fixture", "setting"), [("dynamodb_url", "true"), ("", "false")])
+def test_the_real_keys_stay_on_request_and_in_a_project_without_trinamo(tmp_path, fixture, setting):
+    test = f"import keys\ndef test_a({fixture}): assert (keys.of()[0], keys.of('default')[0]) == ('REALSHELL', 'REALFILE')"
+    write(tmp_path, FILES | {"test_a.py": test})
+    printed = pytest_run(tmp_path, f"-odynamodb_real_credentials={setting}", **SHELL)
+    assert "1 passed in" in printed, printed
+
+
+MOCKED = """
+import keys
+from trinamo.testing import mock_dynamodb
+
+with mock_dynamodb():
+    print(keys.of()[0], keys.of("default")[0])
+print(keys.of()[0], keys.of("default")[0])
+"""
+
+
+def test_a_mock_hides_them_without_pytest_until_it_ends(tmp_path):
+    write(tmp_path, FILES | {"script.py": MOCKED})
+    assert python_run(tmp_path, "script.py", **SHELL).split() == ["test", "test", "REALSHELL", "REALFILE"]
