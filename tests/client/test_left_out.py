@@ -10,7 +10,7 @@ import attrs
 import pydantic
 import pytest
 
-from trinamo.client import Attr, Index, Key, NotStored, Set, connect
+from trinamo.client import Attr, Index, Key, NotAnAttribute, NotStored, Set, connect
 from trinamo.client.calls import origins
 from trinamo.testing import cluster
 
@@ -142,6 +142,12 @@ async def test_nested_attributes_follow_their_elements(autojump_clock, table):
     tires = [{"place": "front", "bar": 9}, tire("rear", 4), tire("right", 5)]
     assert await table.get(KEY) == {**KEY, "tires": tires, "spare": tire("trunk", 6)}
 
+    car = copy.deepcopy(await table.get(KEY, into=Fitted))
+    car.tires, car.spare = [Tire("top", 4), replace(car.tires[1], bar=8)], Tire("roof", 6)
+    await table.put(car)
+    tires, spare = [{"place": "top", "bar": 4}, tire("rear", 8)], {"place": "roof", "bar": 6}
+    assert await table.get(KEY) == {**KEY, "tires": tires, "spare": spare}
+
 
 async def test_only_what_the_class_does_not_decide_is_kept(autojump_clock, table):
     class Rented(pydantic.BaseModel):
@@ -161,6 +167,9 @@ async def test_only_what_the_class_does_not_decide_is_kept(autojump_clock, table
     car = await table.get(KEY, into=Rented)
     await table.put(car.model_copy(update={"tags": set(), "miles": 7}))
     assert await table.get(KEY) == {**KEY, "place": "west", "color": "red", "miles": 7, "owner": None}
+    with pytest.raises(NotAnAttribute, match=r"Rented\.color: .*Set"):
+        await table.put(car.model_copy(update={"color": "green"}))
+    assert (await table.update(KEY, Set("color", "green"), into=Rented)).color == "green"
 
 
 async def test_a_whole_object_costs_no_read(autojump_clock, running, table):

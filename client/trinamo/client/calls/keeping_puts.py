@@ -1,6 +1,6 @@
 """The put of an object whose read has left attributes out. It reads the item again, and writes those attributes back."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -8,6 +8,7 @@ import attrs
 from trinamo.client.calls.batches import get_all
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.projections import described
+from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import StoredItem, from_attribute
 from trinamo.client.codec.stored_class import StoredClass
 from trinamo.client.errors import NotAuthorized, advise
@@ -15,11 +16,13 @@ from trinamo.client.errors import NotAuthorized, advise
 
 @attrs.frozen
 class KeepingPut:
-    """A `Pending` put. `key` has the key attributes, if they are known."""
+    """A `Pending` put. `key` has the key attributes, if they are known, and `fresh` the paths of new nested objects."""
 
     request: dict[str, Any]
     cls: StoredClass
     key: Sequence[str]
+    obj: Any
+    fresh: Collection[Steps]
 
     async def read(self, client: Caller) -> StoredItem | None:
         [item] = await self.read_all(client, [self])
@@ -28,7 +31,8 @@ class KeepingPut:
     def request_for(self, item: StoredItem | None) -> dict[str, Any]:
         if item is None:
             return self.request
-        return {**self.request, "Item": self.cls.keeping_ignored(self.request["Item"], item)}
+        self.cls.check_excluded(self.obj, item)
+        return {**self.request, "Item": self.cls.keeping_ignored(self.request["Item"], item, self.fresh)}
 
     def is_outdated(self, item: StoredItem | None, found: StoredItem | None) -> bool:
         return False

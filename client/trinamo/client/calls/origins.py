@@ -11,7 +11,7 @@ import contextlib
 import enum
 import functools
 import sys
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, Final
@@ -20,8 +20,8 @@ from uuid import UUID  # noqa: TID251 - only the type
 import attrs
 
 from trinamo.client.codec.codec import Codec
-from trinamo.client.codec.ignored import has_ignored, nested_classes
-from trinamo.client.codec.places import Use
+from trinamo.client.codec.ignored import has_ignored, nested_classes, nested_objects
+from trinamo.client.codec.places import Steps, Use
 from trinamo.client.codec.plain import StoredItem, from_attribute
 from trinamo.client.codec.records import Field, Record, TypedMap, field_of
 from trinamo.client.codec.scalars import Choice
@@ -83,6 +83,7 @@ def _references(mark: tuple[Any, Any]) -> int:
 
 
 _OWN_VALUES: Final = Marks()  # a program may put an object with another client
+_NESTED: Final = Marks()  # the objects inside those objects, and their own values
 
 
 @attrs.frozen
@@ -132,6 +133,18 @@ class Origins:
                     _OWN_VALUES.add(value, owner, origin)
             elif is_key and isinstance(value, str | bytes | int | enum.Enum):
                 self.shared.add(value, owner, origin)
+        for _, record, part in () if origin.is_whole else nested_objects(watch.record, obj):
+            for value in _identifying(record, part):
+                _NESTED.add(value, owner, origin)
+
+    def fresh(self, obj: Any) -> set[Steps]:
+        """Return the paths of the nested objects that the program has made since it has read an object."""
+        watch = watch_of(self.codec, obj.__class__, ())
+        return {
+            steps
+            for steps, record, part in (nested_objects(watch.record, obj) if watch else ())
+            if not any(id(value) in _NESTED.by_id for value in _identifying(record, part))
+        }
 
     def of(self, obj: Any) -> Origin | None:
         """Return the origin of an object, or None if it is new or its read was whole."""
@@ -154,6 +167,15 @@ class Origins:
             if mark is not None and (origin := mark[1].get((self.table, type(obj)))) is not None:
                 return origin.unread
         return ()
+
+
+def _identifying(record: Record, obj: Any) -> Iterator[Any]:
+    """Yield an object, and the values that only its copies share."""
+    yield obj
+    for field in record.fields.values():
+        value = field_of(obj, field.name)
+        if _is_own(value) and not isinstance(field.shape, Choice) and value is not field.if_missing:
+            yield value
 
 
 def _is_own(value: Any) -> bool:

@@ -1,11 +1,13 @@
 """The attributes of an item that its class does not read or write, such as those of a newer program. Pure."""
 
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
+from trinamo.client.codec.parts import parts_of
+from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.records import Record, TypedMap
+from trinamo.client.codec.records import Record, TypedMap, field_of
 from trinamo.client.codec.shape import Shape
 from trinamo.client.codec.unions import TYPE, members_of
 
@@ -36,25 +38,49 @@ def has_ignored(shape: Shape, stored: Mapping[str, Any]) -> bool:
 
 
 def with_ignored(
-    shape: Shape | None, new: AttributeValue, old: Mapping[str, Any], own: Any
+    shape: Shape | None, new: AttributeValue, old: Mapping[str, Any], own: Any, fresh: Collection[Steps] = ()
 ) -> AttributeValue:
-    """Return a new value with the attributes that only the old one has. `own` is the old one after a read and a put."""
-    if shape is None or not _has_classes(shape):
+    """Return a new value with the attributes that only the old one has. `own` is the old one after a read and a put.
+
+    `fresh` has the paths of the objects that come from no read. They continue no old object, unless they equal it.
+    """
+    if shape is None or not _has_classes(shape) or (() in fresh and new != own):
         return new
     if "L" in new and "L" in old and len(own.get("L", ())) == len(old["L"]):
-        return {"L": _elements_with_ignored(shape, new["L"], old["L"], own["L"])}
+        return {"L": _elements_with_ignored(shape, new["L"], old["L"], own["L"], fresh)}
     if "M" not in new or "M" not in old:
         return new
     parts, rewritten, decided = dict(new["M"]), own.get("M", {}), _own_attributes(shape)
     for name, each in old["M"].items():
         if name in parts:
-            parts[name] = with_ignored(shape.child(name), parts[name], each, rewritten.get(name, {}))
+            parts[name] = with_ignored(
+                shape.child(name), parts[name], each, rewritten.get(name, {}), _below(fresh, name)
+            )
         elif decided is not None and name not in decided and name not in rewritten:
             parts[name] = each
     return {"M": parts}
 
 
-def _elements_with_ignored(shape: Shape, new: list[Any], old: list[Any], own: list[Any]) -> list[Any]:
+def nested_objects(record: Record, obj: Any, steps: Steps = ()) -> Iterator[tuple[Steps, Record, Any]]:
+    """Yield the objects inside an object that was read or can be stored, each with its path and its class."""
+    for attribute, shape in nested_classes(record):
+        field = record.field(attribute)
+        value = (
+            field_of(obj, field.name) if field and field.is_init else None
+        )  # another may link to its parent
+        for path, member, part in parts_of(shape, value, (*steps, attribute)):
+            if isinstance(member, Record) and not isinstance(member, TypedMap) and member.holds(part):
+                yield path, member, part
+                yield from nested_objects(member, part, path)
+
+
+def _below(paths: Collection[Steps], step: str | int) -> set[Steps]:
+    return {path[1:] for path in paths if path[:1] == (step,)}
+
+
+def _elements_with_ignored(
+    shape: Shape, new: list[Any], old: list[Any], own: list[Any], fresh: Collection[Steps]
+) -> list[Any]:
     """A list may have been sorted or cut. So an element continues the old one with which it shares the most attributes."""
     origins: dict[int, int] = {}
     unchanged: dict[str, list[int]] = {}
@@ -65,7 +91,7 @@ def _elements_with_ignored(shape: Shape, new: list[Any], old: list[Any], own: li
             origins[position] = equal.pop()
     left = sorted(position for positions in unchanged.values() for position in positions)
     for position, each in enumerate(new):
-        if position not in origins and left:
+        if position not in origins and left and (position,) not in fresh:
             count, _, origin = max((_shared(each, own[other]), other == position, other) for other in left)
             if count:
                 origins[position] = origin
@@ -73,7 +99,7 @@ def _elements_with_ignored(shape: Shape, new: list[Any], old: list[Any], own: li
     return [
         each
         if (at := origins.get(position)) is None
-        else with_ignored(shape.child(position), each, old[at], own[at])
+        else with_ignored(shape.child(position), each, old[at], own[at], _below(fresh, position))
         for position, each in enumerate(new)
     ]
 

@@ -9,10 +9,10 @@ import attrs
 from trinamo.client.codec.equality import is_equal
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.ignored import with_ignored
-from trinamo.client.codec.places import storing
+from trinamo.client.codec.places import Steps, storing
 from trinamo.client.codec.plain import AttributeValue, StoredItem
 from trinamo.client.codec.read_back import object_to_write
-from trinamo.client.codec.records import Record, TypedMap
+from trinamo.client.codec.records import Record, TypedMap, field_of
 from trinamo.client.codec.shape import Shape
 
 Item = dict[str, AttributeValue]
@@ -57,15 +57,28 @@ class StoredClass:
             )
             raise
 
-    def keeping_ignored(self, item: Item, old: StoredItem) -> Item:
+    def keeping_ignored(self, item: Item, old: StoredItem, fresh: Collection[Steps]) -> Item:
         """Return an item, with the attributes of the item that it replaces which the class does not decide."""
         own: Mapping[str, Any] = {}
         with contextlib.suppress(Exception):  # the class's own code may raise anything
             own = self.dump(self.load(old))
         skipped = {*self.reserved, *self._migrated(item, old.keys() - own.keys() - item.keys(), old)}
         others = {name: each for name, each in old.items() if name not in skipped}
-        kept: Item = with_ignored(self.shape, {"M": item}, {"M": others}, {"M": own})["M"]
+        kept: Item = with_ignored(self.shape, {"M": item}, {"M": others}, {"M": own}, fresh)["M"]
         return kept
+
+    def check_excluded(self, obj: Any, old: StoredItem) -> None:
+        """Raise `NotAnAttribute` if an object has a new value in a field whose stored value a put keeps."""
+        if not isinstance(shape := self.shape, Record):
+            return
+        for name, field in shape.fields.items():
+            if field.attribute in old and field.attribute not in shape.own_attributes:
+                value = field_of(obj, name)
+                if not (is_equal(value, field.if_missing) or is_equal(value, field_of(self.load(old), name))):
+                    raise NotAnAttribute(
+                        "a put keeps the stored value of an excluded field, but the object has another one."
+                        " Change it with Set, and read the item again"
+                    ).within(f"{shape.name}.{name}")
 
     def _migrated(self, item: Item, names: Collection[str], old: StoredItem) -> Iterator[str]:
         """Yield the undeclared attributes that a validator reads into fields. Kept, they would undo a change."""
