@@ -1,5 +1,6 @@
 """An update shows the changed item to a class's code for whole objects, and stores what that code derives."""
 
+import contextlib
 import hashlib
 from dataclasses import dataclass, field
 from typing import Annotated
@@ -16,6 +17,7 @@ from trinamo.client import (
     CannotLoad,
     ConditionalCheckFailed,
     NotAnAttribute,
+    Remove,
     Set,
     TransactionCanceled,
     connect,
@@ -229,3 +231,93 @@ def test_the_fields_of_the_code_are_known_only_if_the_object_is_not_passed_on():
         Span: {"start", "end"},
         Hashing: set(),
     }
+
+
+class Labeled(pydantic.BaseModel):
+    id: str
+    labels: list[str] = pydantic.Field([], min_length=1, max_length=2)
+    rooms: set[int] = pydantic.Field(set(), max_length=1)
+
+
+@attrs.frozen
+class LabeledByAttrs:
+    id: str
+    labels: list[str] = attrs.field(validator=[attrs.validators.min_len(1), attrs.validators.max_len(2)])
+    rooms: set[int] = attrs.field(validator=attrs.validators.max_len(1))
+
+
+@pytest.mark.parametrize("cls", [Labeled, LabeledByAttrs])
+async def test_a_container_is_validated_as_a_whole_after_a_change_of_its_elements(autojump_clock, table, cls):
+    await table.put(item := {**KEY, "labels": ["x"], "rooms": {1}})
+    for change in Set("labels", Attr("labels").append(["y", "z"])), Remove("labels[0]"), Add("rooms", {2}):
+        with pytest.raises(CannotLoad):
+            async with table.client.transaction() as t:
+                t.update(table, KEY, change, of=cls)
+    assert await table.get(KEY) == item
+    assert (await table.update(KEY, Set("labels", Attr("labels").append(["y"])), into=cls)).labels == [
+        "x",
+        "y",
+    ]
+
+
+async def test_a_field_that_has_moved_on_from_its_first_value_is_not_derived_again(autojump_clock, table):
+    @dataclass
+    class Voucher:
+        id: str
+        worth: int
+        left: int = field(init=False)
+
+        def __post_init__(self):
+            self.left = self.worth
+
+    await table.put(Voucher("a", 10))
+    assert (await table.update(KEY, Set("worth", 20), into=Voucher)).left == 20
+    await table.update(KEY, Set("left", 7), into=Voucher)
+    assert (await table.update(KEY, Set("worth", 30), into=Voucher)).left == 7
+
+
+async def test_the_tasks_of_one_client_take_turns_at_a_contended_item(autojump_clock, running):
+    class Post(pydantic.BaseModel):
+        id: str
+        likes: int = 0
+
+        @pydantic.computed_field
+        def is_popular(self) -> bool:
+            return self.likes > 50
+
+    calls = []
+    async with connect(running, hook=lambda call: contextlib.nullcontext(calls.append(call))) as db:
+        await (posts := db.table("posts")).create({"id": "S"})
+        await posts.put(Post(**KEY))
+        async with trio.open_nursery() as nursery:
+            for _ in range(60):
+                nursery.start_soon(lambda: posts.update(KEY, Add("likes", 1), into=Post))
+        assert len(calls) < 5 * 60
+        assert await posts.get(KEY, consistent=True) == {**KEY, "likes": 60, "is_popular": True}
+
+
+async def test_an_older_attribute_cannot_override_an_update(autojump_clock, table):
+    class Noted(pydantic.BaseModel):
+        id: str
+        note: str = ""
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def migrate(cls, item):
+            return {**item, "note": item["memo"]} if "memo" in item else item
+
+    await table.put({**KEY, "memo": "old", "other": 1})
+    with pytest.raises(CannotLoad, match="Put an object with the new value"):
+        await table.update(KEY, Set("note", "new"), into=Noted)
+    await table.put((await table.get(KEY, into=Noted)).model_copy(update={"note": "later"}))
+    assert (await table.update(KEY, Set("note", "new"), into=Noted)).note == "new"
+
+
+def test_a_validator_may_reorder_a_list_and_parse_an_assigned_value():
+    class Shuffled(pydantic.BaseModel):
+        tags: Annotated[list[str], pydantic.AfterValidator(lambda tags: list(dict.fromkeys(tags))[::-1])]
+        count: int = 0
+
+    item = item_of(Shuffled(tags=["a", "b", "a"]).model_copy(update={"count": "3"}))
+    assert sorted(each["S"] for each in item["tags"]["L"]) == ["a", "b"]
+    assert item["count"] == {"N": "3"}

@@ -95,6 +95,12 @@ def unset_field(shape: Shape, key: StoredItem, actions: Sequence[Action]) -> Fie
 def _inputs(cls: StoredClass, action: Action, *, is_sum: bool) -> Iterator[str]:
     """Yield the attributes that the class needs for an action."""
     assert action.steps is not None
+    containers = [locate(cls.shape, action.steps[:end], False) for end in range(1, len(action.steps) + 1)]
+    is_set = action.clause in ("ADD", "DELETE") and containers[-1].shape.empty_set() is not None
+    if not (is_set or "list_append(" in action.text):
+        containers = [] if is_sum else containers[:-1]
+    if any(each.rules is not None and each.rules.judges_whole() for each in containers):
+        yield str(action.steps[0])
     for owner, record, step in records_on(cls.shape, action.steps):
         code, field = record.code, record.field(step)
         if field is None:
@@ -285,7 +291,7 @@ class CheckedUpdate:
         if item is None:
             return guarded(request, ["attribute_not_exists(#_key)"], names, values, is_invariant=False)
         tests = ["attribute_exists(#_key)"]
-        for position, name in enumerate(sorted(attributes - key.keys() - self._computed())):
+        for position, name in enumerate(sorted(attributes - key.keys())):
             names[f"#_g{position}"] = name
             if name in item:
                 values[f":_g{position}"] = item[name]
@@ -294,11 +300,3 @@ class CheckedUpdate:
             )
         written = {action.steps[0] for action in self.actions if action.steps}
         return guarded(request, tests, names, values, is_invariant=written.isdisjoint(attributes))
-
-    def _computed(self) -> set[str]:
-        """Return the attributes that the class computes without a look at their stored values."""
-        shape = self.cls.shape
-        if not isinstance(shape, Record):
-            return set()
-        written = {action.steps[0] for action in self.actions if action.steps}
-        return {shape.fields[name].attribute for name in shape.computed_fields()} - written

@@ -1,5 +1,6 @@
 """Sends the write of one item. Some writes with a class need the stored item first, alone or in a transaction."""
 
+import contextlib
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
@@ -53,7 +54,10 @@ class Retries:
 
     async def pause(self) -> None:
         """Wait before the next attempt. Raises `TransactionConflict` after the last."""
-        message = "Other writes kept changing the attributes from which the item's class derives this update"
+        message = (
+            "Other writes kept changing the attributes that the item's class needs for this update. Keep a busy counter"
+            " out of that class's code for whole objects, or update it without the class"
+        )
         conflict = TransactionConflict("TransactionConflictException", message, 400, {})
         environment = self._environment
         await environment.sleep(self._attempts.failed(conflict, environment.rng, environment.monotonic()))
@@ -61,21 +65,45 @@ class Retries:
 
 async def send(client: Caller, operation: str, write: ItemWrite) -> dict[str, Any]:
     """Perform a write, and return the response."""
-    pending, retries = write.pending, None
-    item = None if pending is None else await pending.read(client)
-    while True:
-        request = write.request if pending is None else pending.request_for(item)
-        try:
-            if operation == "PutItem":
-                return await sparse_keys.write(client, operation, request)
-            return await client.call(operation, request)
-        except ConditionalCheckFailed as error:
-            found = error.members.get("Item")
-            if pending is None or not pending.is_outdated(item, found):
-                write.explain(error, error)
-                raise
-        item, retries = found, retries or Retries(client, operation)
-        await retries.pause()
+    pending = write.pending
+    if pending is None:
+        return await _send_once(client, operation, write, None)
+    with contextlib.suppress(_Outdated):
+        return await _send_once(client, operation, write, await pending.read(client))
+    from trinamo.client.calls.item_locks import lock_of
+
+    async with lock_of(write.request):
+        item, retries = await pending.read(client), Retries(client, operation)
+        while True:
+            try:
+                return await _send_once(client, operation, write, item)
+            except _Outdated as outdated:
+                item = outdated.found
+            await retries.pause()
+
+
+@attrs.define
+class _Outdated(Exception):
+    """The table had another item than the one that the request was made for."""
+
+    found: StoredItem | None
+
+
+async def _send_once(
+    client: Caller, operation: str, write: ItemWrite, item: StoredItem | None
+) -> dict[str, Any]:
+    pending = write.pending
+    request = write.request if pending is None else pending.request_for(item)
+    try:
+        if operation == "PutItem":
+            return await sparse_keys.write(client, operation, request)
+        return await client.call(operation, request)
+    except ConditionalCheckFailed as error:
+        found = error.members.get("Item")
+        if pending is not None and pending.is_outdated(item, found):
+            raise _Outdated(found) from None
+        write.explain(error, error)
+        raise
 
 
 async def batch_puts(client: Caller, writes: Sequence[ItemWrite]) -> list[dict[str, Any]]:

@@ -2,6 +2,7 @@
 
 The class reads the item before and after the change. An attribute is derived if the two objects differ in it, and if a
 second read of the old item gives the first result again. So the time or a new ID, which differ at each read, are not derived.
+Neither is an `init=False` field whose stored value is no longer the one that the constructor gives it.
 """
 
 import contextlib
@@ -94,12 +95,25 @@ class _Change:
             if before is not None:
                 raise
             return self._item  # the class only presents results
+        if self._cls.shape.prepares_items and before is not None:
+            self._check_not_overridden(after)
         for steps in sorted(self._others(before, after), key=repr):
             if self._is_derived(steps, before, after) if before else self._is_new(steps, given, after):
                 self._adopt(steps, after, after.stored(steps))
         for steps in self._paths:
             self._normalize(steps, after)
         return self._item
+
+    def _check_not_overridden(self, after: _Read) -> None:
+        """Raise if a validator reads an older attribute in place of a new value."""
+        declared = {name: each for name, each in self._item.items() if name in after.item}
+        if len(declared) == len(self._item) or (alone := self._read(declared)) is None:
+            return
+        for steps in self._paths:
+            if part_at({"M": declared}, steps) and not is_equal(alone.value(steps), after.value(steps)):
+                raise ValueError(
+                    f"a validator reads {steps[0]} from an older attribute. Put an object with the new value, which removes that attribute"
+                )
 
     def _others(self, before: _Read | None, after: _Read) -> set[Steps]:
         """Return the paths of the attributes beside the changed ones."""
@@ -113,8 +127,11 @@ class _Change:
     def _is_derived(self, steps: Steps, before: _Read, after: _Read) -> bool:
         if before.stored(steps) == after.stored(steps) or (again := self._again) is None:
             return False
-        if locate(self._cls.shape, steps, False).shape.has_converter:  # its output may differ each time
-            value = before.value(steps)
+        target, value = locate(self._cls.shape, steps, False), before.value(steps)
+        held = part_at({"M": self._old}, steps)
+        if target.field and not target.field.is_init and held and self._is_changed(steps, held, before):
+            return False  # the constructor gives only its first value
+        if target.shape.has_converter:  # its output may differ each time
             return not is_equal(value, after.value(steps)) and is_equal(value, again.value(steps))
         return before.stored(steps) == again.stored(steps)
 

@@ -11,7 +11,9 @@ A difference has one of three causes:
 
 import contextlib
 import copy
+import enum
 from collections.abc import Mapping, Set
+from decimal import Decimal
 from typing import Any
 
 from trinamo.client.codec.ambiguity import check_dicts
@@ -35,7 +37,7 @@ EMPTY_SET = (
 )
 
 
-class _Lost(NotAnAttribute):
+class ValueLost(NotAnAttribute):
     """A value would not be read back."""
 
 
@@ -51,7 +53,7 @@ def value_to_write(shape: Shape, written: Any, read: Any, stored: AttributeValue
     )
     if isinstance(member, Record) and not isinstance(member, TypedMap):
         if not member.is_own_class(written):
-            raise _Lost(
+            raise ValueLost(
                 f"a {type(written).__name__} would be read back as a {type(read).__name__}."
                 " Annotate the field with a union of the subclasses, or pass an object of the base class"
             )
@@ -68,19 +70,29 @@ def value_to_write(shape: Shape, written: Any, read: Any, stored: AttributeValue
             return written
     elif isinstance(member, ListOf | TupleOf | Row | DictOf | TypedMap) and _are_alike(written, read):
         return _container_to_write(member, written, read, stored)
+    elif _is_parsed(shape, written, read, stored):
+        return read
     elif member is None or type(member) in (Shape, Other) or member not in holders:
         return written
     if isinstance(written, type(read)) and shape.dump(read) == shape.dump(written):
         return written  # such as a time in the hour that a clock repeats, which equals no time in UTC
     if written == set():
-        raise _Lost(EMPTY_SET)
+        raise ValueLost(EMPTY_SET)
     if type(written) is type(read):
-        raise _Lost(
+        raise ValueLost(
             "a read would give another value. Give the field's converter strict=True, or remove its validator"
         )
-    raise _Lost(
+    raise ValueLost(
         f"a {type(written).__name__} would be read back as a {type(read).__name__}."
         " Pass that value, or annotate the field with types whose stored forms differ"
+    )
+
+
+def _is_parsed(shape: Shape, written: Any, read: Any, stored: AttributeValue | None) -> bool:
+    """Return whether a class has made a number or a Boolean of a text, which conditions and sums could not use."""
+    is_text = type(written) is str and stored is not None and "S" in stored and not shape.has_converter
+    return (
+        is_text and isinstance(read, int | Decimal) and not isinstance(read, enum.Enum) and shape.holds(read)
     )
 
 
@@ -88,7 +100,7 @@ def check_omitted(field: Field, value: Any) -> None:
     """Raise `NotAnAttribute` unless a missing attribute is read as this value."""
     read = field.absent or field.default
     if value is not None and (read is None or read() != value):
-        raise _Lost(EMPTY_SET)
+        raise ValueLost(EMPTY_SET)
 
 
 def object_to_write(record: Record, written: Any, read: Any, stored: AttributeValue | None) -> Any:
@@ -122,21 +134,23 @@ def _field_to_write(record: Record, field: Field, obj: Any, read: Any, stored: A
             return value
         with contextlib.suppress(RecursionError):
             field.shape.dump(value)  # raises the reason
-        raise _Lost("it cannot be stored, and the constructor does not restore it. Mark it NotStored")
+        raise ValueLost("it cannot be stored, and the constructor does not restore it. Mark it NotStored")
     try:
         if stored is None and value is None and found is not None:
-            raise _Lost("a read would give the field's default in place of None. Annotate it with OmitNone")
+            raise ValueLost(
+                "a read would give the field's default in place of None. Annotate it with OmitNone"
+            )
         return value_to_write(field.shape, value, found, stored)
-    except _Lost:
+    except ValueLost:
         if record.has_serializer(field.name) and not field.omits(value):
             if not is_equal(found, field_of(record.load(record.dump(read)), field.name)):
-                raise _Lost(NOT_UNDONE) from None
+                raise ValueLost(NOT_UNDONE) from None
             return value
         normal = _rebuilt(record, obj)
         new = field_of(normal, field.name)
         if new is MISSING or is_equal(new, value):
             if stored is None and not field.omits(value) and record.has_own_dump:
-                raise _Lost(
+                raise ValueLost(
                     "model_dump drops it. If that is intended, mark it Field(exclude=True). Otherwise give the"
                     " method another name"
                 ) from None
@@ -144,9 +158,18 @@ def _field_to_write(record: Record, field: Field, obj: Any, read: Any, stored: A
     again = field_of(_rebuilt(record, normal), field.name)
     if not is_equal(new, field_of(_rebuilt(record, obj), field.name)):
         return value  # such as the time or a new ID, which the code makes without looking at the value
-    if not is_equal(again, new):
-        raise _Lost("the class's own code changes it at each read. Use a Converter for that change")
+    if not (is_equal(again, new) or _is_reordered(again, new)):
+        raise ValueLost("the class's own code changes it at each read. Use a Converter for that change")
     return value if value is None else new
+
+
+def _is_reordered(one: Any, other: Any) -> bool:
+    """Return whether two lists have the same elements, as after `list(set(tags))`."""
+    return (
+        isinstance(one, LISTS)
+        and isinstance(other, LISTS)
+        and sorted(map(repr, one)) == sorted(map(repr, other))
+    )
 
 
 def _rebuilt(record: Record, obj: Any) -> Any:
@@ -177,7 +200,7 @@ def _container_to_write(shape: Shape, written: Any, read: Any, stored: Attribute
             for each in written:
                 value_to_write(element, each, element.load(element.dump(each)), None)
             if element.holds(next(iter(written))) and len(read) < len(written):
-                raise _Lost("two of its elements would be read back as one")
+                raise ValueLost("two of its elements would be read back as one")
         return written
     parts = dict(written) if isinstance(written, Mapping) else dict(enumerate(written))
     changed = {}

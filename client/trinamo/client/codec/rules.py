@@ -64,6 +64,10 @@ class Rules:
         """Return whether a validator sees the stored value before the rules of its parts do."""
         return False
 
+    def judges_whole(self) -> bool:
+        """Return whether a container may be invalid although each of its parts is valid."""
+        return False
+
     def normalize(self, value: Any) -> Any:
         """Return a value as the constructor would keep it. Raises whatever a validator raises."""
         return value
@@ -88,6 +92,9 @@ class SharedRules(Rules):
 
     def prepares_parts(self) -> bool:
         return any(each.prepares_parts() for each in self._members)
+
+    def judges_whole(self) -> bool:
+        return any(each.judges_whole() for each in self._members)
 
     def normalize(self, value: Any) -> Any:
         accepted = []

@@ -69,6 +69,12 @@ class SchemaRules(Rules):
     def prepares_parts(self) -> bool:
         return any(each["type"] in _EARLY or each.get("custom_init") for each in self._layers())
 
+    def judges_whole(self) -> bool:
+        return any(
+            each["type"].startswith(("function", "chain")) or each.keys() & {"min_length", "max_length"}
+            for each in self._layers()
+        )
+
     def serialize(self, value: Any) -> AttributeValue | None:
         if self.dump is not None:
             return self.dump(value)
