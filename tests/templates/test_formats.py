@@ -20,14 +20,33 @@ module.exports = {
 """
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "windows-1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize(
     "content", [YAML, BOOKS, JEST, table("books", '"books"')], ids=["yaml", "json", "js", "hcl"]
 )
-def test_neither_the_name_nor_the_encoding_of_a_file_matters(content, encoding, tmp_path):
+def test_the_content_tells_the_format_if_the_suffix_does_not(content, encoding, tmp_path):
     project = Project(tmp_path, {"BOOKS.TEMPLATE": content})
     project.main.write_bytes(project.main.read_text("utf-8").replace("\n", "\r\n").encode(encoding))
     assert project.names() == ["books"]
+
+
+@pytest.mark.parametrize(("name", "content"), [("t.yaml", YAML), ("t.json", BOOKS), ("t.template", YAML)])
+def test_json_and_yaml_may_be_utf16_as_their_standards_say(name, content, tmp_path):
+    project = Project(tmp_path, {name: content})
+    project.main.write_bytes(project.main.read_text("utf-8").encode("utf-16"))
+    assert project.names() == ["books"]
+
+
+@pytest.mark.parametrize("name", ["t.yaml", "t.json", "main.tf", "tables.js"])
+@pytest.mark.parametrize("mark", [b"", b"\xef\xbb\xbf"])
+def test_a_code_page_is_refused_with_its_line(name, mark, tmp_path):
+    project = Project(tmp_path, {name: mark + '\n\n"Книги"'.encode("cp1251")})
+    assert project.refusal() == f"{name}:3: this is not UTF-8: save the file as UTF-8"
+
+
+def test_the_suffix_chooses_the_parser(tmp_path):
+    assert Project(tmp_path, {"t.json": YAML}).refusal().startswith("t.json:1: this is not JSON")
+    assert Project(tmp_path, {"t.yaml": BOOKS}).names() == ["books"]
 
 
 def test_a_description_gives_the_request_for_such_a_table(tmp_path):
@@ -102,7 +121,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
         ("serverless.ts", "const c = {service: name()};\nmodule.exports = c;", "`serverless print`"),
         ("stack.py", "from aws_cdk import Stack", "`cdk synth`"),
         ("cdk.json", {"app": "npx ts-node app.ts"}, "`cdk synth`"),
-        ("plan", b"PK\x03\x04\x14\0", "`terraform show -json`"),
+        ("plan", b"PK\x03\x04\x14\0\x08\0\xa7", "`terraform show -json`"),
         ("page.json", {"Items": [book("1")]}, "`trinamo import`"),
         ("books.csv", "isbn,title\n1,Odes\n", "`trinamo import`"),
         ("empty.yaml", "\n", "this is empty"),

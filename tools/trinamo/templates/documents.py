@@ -1,9 +1,12 @@
 """Files as trees: JSON, YAML with CloudFormation's tags, and JavaScript that only exports a literal.
 
-The content decides which it is. A tree has at most `DEPTH_MAX` levels, and aliases add at most `ALIASED_MAX` values to it.
+The suffix decides which it is, or else the content. A tree has at most `DEPTH_MAX` levels, and aliases add at most
+`ALIASED_MAX` values to it.
 """
 
 import functools
+import io
+import json
 import re
 from pathlib import Path
 from typing import IO, Any, Final
@@ -11,7 +14,6 @@ from typing import IO, Any, Final
 import orjson
 
 from trinamo.base.nesting import is_deeper
-from trinamo.base.text import decode_text
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
 from trinamo.templates.syntax_errors import syntax_error
 
@@ -20,6 +22,9 @@ ALIASED_MAX: Final = 100_000
 FILE_BYTES_MAX: Final = 256 << 20
 
 _CHARACTERS_OF_A_VALUE: Final = 100
+_JSON: Final = (".json", ".tfstate")
+_YAML: Final = (".yaml", ".yml")
+_OF_PLANS: Final = ("", ".tfplan", ".plan", ".out", ".binary")
 _PROGRAMS: Final = (".js", ".cjs", ".mjs", ".ts", ".py", ".java", ".go", ".cs", ".rb", ".sh")
 _EXPORT: Final = re.compile(r"^[ \t]*(?:module\.exports\s*=|export\s+default\b)", re.MULTILINE)
 _JAVASCRIPT: Final = re.compile(
@@ -52,42 +57,42 @@ def read_source(path: Path) -> Source:
             content = read_bounded(file, path)
     except OSError as error:
         raise ValueError(f"{path}: {error.strerror}") from error
-    if content.startswith((b"PK\x03\x04", b"\x1f\x8b")):
-        raise UnknownFormat(
-            f"{path}: this is an archive: unpack it, or for a Terraform plan give the output of `terraform show "
-            "-json`"
-        )
+    # Messages need the text too. JSON and YAML define the same rule for its encoding, which `json.loads` has for bytes.
+    is_data = path.suffix.lower() in (*_JSON, *_YAML, ".template")
+    encoding = json.detect_encoding(content) if is_data else "utf-8-sig"
     try:
-        text = decode_text(content)
-    except ValueError as error:
-        raise ValueError(f"{path}: {error}") from error
-    return Source(str(path), text.replace("\r\n", "\n").replace("\r", "\n"))
+        return Source(str(path), io.TextIOWrapper(io.BytesIO(content), encoding).read())
+    except UnicodeDecodeError as error:
+        line = error.object[: error.start].decode(error.encoding, "replace").count("\n") + 1
+        plan = ", or for a Terraform plan give the output of `terraform show -json`"
+        remedy = "save the file as UTF-8" + plan * (path.suffix.lower() in _OF_PLANS)
+        raise ValueError(f"{path}:{line}: this is not UTF-8: {remedy}") from None
 
 
 def parse(source: Source, *, yaml_1_2: bool = False) -> Any:
     """Return the tree of a file. In YAML 1.2, `yes`, `no`, `on` and `off` are texts. Raises `ValueError` with one line."""
     suffix = Path(source.name).suffix.lower()
-    try:
-        return _parse_json(source, source.text)
-    except orjson.JSONDecodeError as error:
-        failure = functools.partial(syntax_error, source, error.lineno, f"this is not JSON: {error}")
-    if suffix in _PROGRAMS or (suffix not in (".yaml", ".yml") and _EXPORT.search(source.text)):
-        return _parse_program(source)
-    if source.text.lstrip().startswith(("{", "[", "//", "/*")):
-        try:
-            return _parse_json(source, _as_json(source.text))
-        except orjson.JSONDecodeError:
-            if suffix not in (".yaml", ".yml"):
-                raise failure() from None
-    try:
+    if suffix in _YAML:
         return _parse_yaml(source, yaml_1_2)
-    except ValueError as error:
-        if suffix == ".json" and not isinstance(error, Unbounded):  # some such files do have YAML
-            raise failure() from None
-        raise
+    if suffix in _PROGRAMS or (suffix not in _JSON and _EXPORT.search(source.text)):
+        return _parse_program(source)
+    if suffix in _JSON or source.text.lstrip().startswith(("{", "[", "//", "/*")):
+        return parse_json(source)
+    return _parse_yaml(source, yaml_1_2)
 
 
-def _parse_json(source: Source, text: str) -> Any:
+def parse_json(source: Source) -> Any:
+    """Return the tree of JSON, which may have comments, as `tsconfig.json` has. Raises `ValueError` with one line."""
+    try:
+        return _load_json(source, source.text)
+    except orjson.JSONDecodeError as error:
+        try:
+            return _load_json(source, _as_json(source.text))
+        except orjson.JSONDecodeError:
+            raise syntax_error(source, error.lineno, f"this is not JSON: {error}") from None
+
+
+def _load_json(source: Source, text: str) -> Any:
     try:
         tree = orjson.loads(text)
     except orjson.JSONDecodeError as error:
@@ -106,7 +111,7 @@ def too_deep(place: object) -> Unbounded:
 
 def _parse_program(source: Source) -> Any:
     try:
-        return _parse_json(source, _exported(_as_json(source.text)))
+        return _load_json(source, _exported(_as_json(source.text)))
     except orjson.JSONDecodeError:
         path = Path(source.name)
     if path.name.startswith("serverless."):

@@ -100,9 +100,9 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
     elif api_files.is_batch_write(tree):
         api_files.read_batch_write(reading, source, tree)
     elif isinstance(body := tree.get("TemplateBody"), dict | str):  # of `aws cloudformation get-template`
-        read_tree(
-            reading, Source(source.name), parse(Source(source.name, body)) if isinstance(body, str) else body
-        )
+        if isinstance(body, str):  # the suffix is that of the response
+            body = parse(Source(f"{source.name} (TemplateBody)", body))
+        read_tree(reading, Source(source.name), body)
     elif tree and all(map(_has_key_schema, tree.values())):
         for name, table in tree.items():
             read_tree(reading, source.at(name), table)

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.templates.api_files import add_items
-from trinamo.templates.documents import parse, read_source
+from trinamo.templates.documents import parse, parse_json, read_source
 from trinamo.templates.formats import read_tree
 from trinamo.templates.reading import Reading, Request
 from trinamo.templates.repeated_keys import repeated_keys
@@ -75,7 +75,7 @@ def _evaluate(path: Path, environment: Mapping[str, str]) -> Any:
             raise ValueError(
                 f"{path}: Node.js ended with status {ended.returncode} before this returned its tables"
             )
-        tree = parse(Source(str(path), read_source(result).text))
+        tree = parse_json(Source(str(path), read_source(result).text))
     if "error" in tree:
         reason = tree["error"].partition("\n")[0]
         raise ValueError(f"{path}: Node.js cannot evaluate this file: {reason}")

@@ -8,7 +8,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from trinamo.base.text import decode_text
 from trinamo.templates.terraform.files import is_configuration
 
 ENTRIES_MAX: Final = 50_000
@@ -122,5 +121,5 @@ def text_in(path: Path, limit: int = BYTES_MAX) -> str:
     """Return nothing for a file that is too large or is no text."""
     with suppress(OSError, ValueError):
         if path.is_file() and path.stat().st_size <= limit:
-            return decode_text(path.read_bytes())
+            return path.read_text(encoding="utf-8-sig")
     return ""
