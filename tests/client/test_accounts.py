@@ -229,5 +229,5 @@ def test_a_command_asks_again_if_an_answer_is_damaged(aws, write):
     write("")
     aws.damaged_answers = 1
     aws.more["TableNames"] = ["ledger"]
-    assert output_of("table", "list", "--profile", "base") == ['"ledger"']
+    assert output_of("table", "list", "--profile", "base", "--region", "us-east-1") == ['"ledger"']
     assert signers(aws) == ["BASE"] * 2
