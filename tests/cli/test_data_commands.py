@@ -391,15 +391,13 @@ def test_key_columns_get_their_type_from_the_table(cluster: Server, tmp_path: Pa
     assert items(cluster, "numbers") == [{"id": {"N": "1"}, "n": {"S": "2"}}]
 
 
-def test_of_items_with_the_same_key_the_last_is_kept(cluster: Server, tmp_path: Path) -> None:
+def test_equal_items_with_the_same_key_are_counted(cluster: Server, tmp_path: Path) -> None:
     path = tmp_path / "f.jsonl"
-    lines = [{"id": f"{number % 3}", "n": number} for number in range(40)]
+    lines = [{"id": f"{number % 3}", "n": number % 3} for number in range(40)]
     path.write_text("\n".join(map(json.dumps, lines)))
     ended = run_in_process("import", "twice", str(path), "--plain", "--create", "id")
-    assert json.loads(ended.stdout) == {"table": "twice", "items": 40, "replaced": 37}
-    assert ordered(items(cluster, "twice")) == ordered(
-        [{"id": {"S": str(n % 3)}, "n": {"N": str(n)}} for n in (37, 38, 39)]
-    )
+    assert (json.loads(ended.stdout), ended.stderr) == ({"table": "twice", "items": 40, "replaced": 37}, "")
+    assert ordered(items(cluster, "twice")) == ordered([{"id": {"S": n}, "n": {"N": n}} for n in "012"])
 
 
 def test_incremental_exports_put_and_delete_items(cluster: Server, tmp_path: Path) -> None:
@@ -425,8 +423,7 @@ def test_import_names_the_line_of_an_invalid_item(cluster: Server, tmp_path: Pat
     path.write_text("\n".join(map(json.dumps, lines)))
     message = error_of("import", "some", str(path), "--plain", "--create", "id", status=1)
     assert message.startswith(f"trinamo: {path}:29: the item lacks the key id; it has other")
-    assert message.endswith("(28 items were imported before this error)\n")
-    assert len(items(cluster, "some")) == 28
+    assert output_of("table", "list") == []
 
 
 # Trouble.

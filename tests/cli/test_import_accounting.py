@@ -1,7 +1,6 @@
 """`trinamo import` accounts for its input: each row is in the table, or a warning or an error names it."""
 
 import json
-import re
 
 import pytest
 
@@ -43,13 +42,11 @@ def check(seed, directory, db):
     notes = ended.stderr.splitlines()
     if ended.status != 0:
         assert any(file.flaws and file.name in notes[-1] for file in files), notes
-        counted = re.search(r"\((\d+) items were imported before this error\)", notes[-1])
-        assert len(table) <= (int(counted[1]) if counted else 0), notes
+        assert not table, notes
         return False
     result = json.loads(ended.stdout)
-    replaced = result.get("replaced", 0)
-    assert result["items"] == len(table) + replaced
-    check_rows(files, table, notes, replaced, skips="skipped .*NAME")
+    assert result["items"] == len(table)
+    check_rows(files, table, notes, 0, skips="skipped .*NAME")
     return True
 
 

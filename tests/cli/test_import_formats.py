@@ -109,10 +109,6 @@ WARNED = {
     "padded.csv": (CSV.replace("sku,origin", " sku,origin "), "padded.csv:1: removed the spaces"),
     "title.csv": ("Stock, in May\n\n" + CSV, "title.csv:1: skipped the text above the header in line 3"),
     "pandas.csv": (",sku,origin\n0,tea,Ceylon\n1,maté,Paraná\n", "pandas.csv:2: skipped column 1"),
-    "twice.csv": (
-        CSV.replace("tea,", "tea,Assam\r\ntea,"),
-        '1 of 3 items replaced an earlier item with the same key; the first is twice.csv:3, {"sku": "tea"}',
-    ),
     "tables.json": (pretty({"carts": puts(OTHER), "goods": puts(*BOTH)}), "skipped the items of carts"),
     "wrapped.json": (pretty({"version": 2, "rows": BOTH}), "skipped version"),
     "sorted-model.json": (
@@ -180,7 +176,7 @@ def test_an_item_that_no_request_can_hold_is_one_line(value, cause):
 
 def test_an_item_that_the_service_refuses_is_named():
     path = write("f.jsonl", f'{json.dumps(TEA)}\n{{"sku": {{"S": "a"}}, "x": {{"SS": []}}}}')
-    assert "f.jsonl:2: ValidationException" in refusal(path)
+    assert "f.jsonl:2: One or more parameter values were invalid" in refusal(path)
 
 
 @pytest.mark.slow
@@ -282,12 +278,7 @@ def test_the_types_of_the_newer_console_are_suggested():
     assert item["n"] == {"S": "-1.5"}
     types = stderr.split()[-1]
     assert types == "n=N,ok=BOOL,tags=SS,sizes=NS,box=M,log=L"
-    items, stderr = imported(path, "--types", types)
-    assert items == [{**EVERY_TYPE, "sku": {"S": "7"}}]
-    assert stderr.startswith(
-        "trinamo: warning: replaced 1 stored items of goods with different ones; the first"
-    )
-    assert stderr.count("\n") == 1
+    assert imported(path, "--types", types, "--replace") == ([{**EVERY_TYPE, "sku": {"S": "7"}}], "")
 
 
 @pytest.mark.slow

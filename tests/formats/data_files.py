@@ -65,6 +65,7 @@ class Writer:
         self._flaw_rate = self.random.choice((0, 0.15))
         self._count = 0
         self._keys = []
+        self._repeats_keys = self.chance()
         self._has_second_header = False
 
     def request(self, name):
@@ -95,7 +96,8 @@ class Writer:
         number = self.number()
         key = str(number)
         if word is None and not is_bare:
-            if self._keys and self.chance(0.2):
+            if self._keys and self._repeats_keys and self.chance(0.2):
+                file.flaws.append("repeated key")
                 key = self.random.choice(self._keys) + ".0" * (self.code == "N" and self.chance(0.5))
             else:
                 self._keys.append(key)

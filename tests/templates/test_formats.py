@@ -88,7 +88,7 @@ def test_a_model_of_workbench_has_indexes_and_the_items_of_its_facets(tmp_path):
     initial = Project(tmp_path, {"model.json": {"ModelName": "Library", "DataModel": [modelled]}}).read()
     assert initial.tables[0].creation["GlobalSecondaryIndexes"][0]["IndexName"] == "by-title"
     assert initial.tables[0].items == [book("1"), book("2")]
-    assert initial.notes[0].endswith("has items with duplicate keys; later items replace 1 earlier ones")
+    assert initial.notes == []
 
 
 @pytest.mark.parametrize("path", ["dump", "dump/books"])

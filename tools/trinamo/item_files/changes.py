@@ -51,20 +51,31 @@ class Change:
 
     write: dict[str, Any]
     where: str
+    is_explicit: bool = False
+    """Whether the file says that it changes an existing item, as a deletion and an incremental export do."""
 
 
 def put(item: Item, where: str) -> Change:
     return Change({"PutRequest": {"Item": item}}, where)
 
 
+def new_image(item: Item, where: str) -> Change:
+    return Change({"PutRequest": {"Item": item}}, where, is_explicit=True)
+
+
 def delete(key: Item, where: str) -> Change:
-    return Change({"DeleteRequest": {"Key": key}}, where)
+    return Change({"DeleteRequest": {"Key": key}}, where, is_explicit=True)
 
 
 def request_size(value: Any, where: str) -> int:
     """Return the size of a value in a request. Raises `InvalidFile` if no request can hold it."""
+    return len(encoded(value, where))
+
+
+def encoded(value: Any, where: str) -> bytes:
+    """Return a value as it is in a request. Raises `InvalidFile` if no request can hold it."""
     try:
-        return len(orjson.dumps(value))
+        return orjson.dumps(value)
     except TypeError as error:
         cause = (
             "it is nested too deeply" if "Recursion" in str(error) else "it contains half of a surrogate pair"
@@ -72,16 +83,25 @@ def request_size(value: Any, where: str) -> int:
         raise InvalidFile(f"{where}: {cause}") from None
 
 
-def rejection(item: Item) -> str | None:
-    """Return why no table would accept an item."""
+def canonical_item(item: Item) -> Item:
+    """Return an item as a table stores it. Raises `ValueError` if no table would accept it."""
     try:
         checked = read_attributes(orjson.loads(orjson.dumps(item)))  # it changes its argument
     except (ApiError, orjson.JSONEncodeError) as error:
-        return str(error)
+        raise ValueError(str(error)) from None
     if checked.error is not None:
-        return checked.error.text
+        raise ValueError(checked.error.text)
     if checked.size > ITEM_SIZE_MAX:
-        return f"this item is larger than DynamoDB's limit of {ITEM_SIZE_MAX >> 10} KB"
+        raise ValueError(f"this item is larger than DynamoDB's limit of {ITEM_SIZE_MAX >> 10} KB")
+    return checked.tree
+
+
+def rejection(item: Item) -> str | None:
+    """Return why no table would accept an item."""
+    try:
+        canonical_item(item)
+    except ValueError as error:
+        return str(error)
     return None
 
 
@@ -96,9 +116,9 @@ def choose_table(names: list[str], name: str, options: ReadOptions) -> str:
     """Return which of the tables in the file `name` is meant, and warn of the others. Raises `WrongOptions`."""
     if len(names) == 1 and (names[0] == options.table or not options.table_required):
         if names[0] != options.table and options.may_have_items:
-            options.warn(
-                f"{name} is for the table {listed(names)}, but was applied to {options.table};"
-                f" if that is intended, name its table with {options.flag('--from')}"
+            raise WrongOptions(
+                f"{name} is for the table {listed(names)}, and {options.table} already has items:"
+                f" to import it anyway, name the file's table with {options.flag('--from')}"
             )
         return names[0]
     if options.table is None or options.table not in names:

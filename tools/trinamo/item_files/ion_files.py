@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import IO
 
 from trinamo.formats.ion import read_structs
-from trinamo.item_files.changes import Change, ReadOptions, delete, put
+from trinamo.item_files.changes import Change, ReadOptions, delete, new_image, put
 from trinamo.item_files.files import decoded
 from trinamo.item_files.values import Item
 
@@ -24,7 +24,7 @@ def _change(struct: Item, where: str) -> Change:
         case {"Item": {"M": item}, **rest} if not rest:
             return put(item, where)
         case {"Record": {"M": {"NewImage": {"M": item}}}, **rest} if not rest:
-            return put(item, where)
+            return new_image(item, where)
         case {"Record": {"M": {"Keys": {"M": key}}}, **rest} if not rest:
             return delete(key, where)
     return put(struct, where)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from typing import Any, Final
 
 from trinamo.formats.errors import InvalidFile
-from trinamo.item_files.changes import Change, ReadOptions, delete, listed, put
+from trinamo.item_files.changes import Change, ReadOptions, delete, listed, new_image, put
 from trinamo.item_files.values import TYPES, Item, NotPlainJson, check_item, to_item
 
 _OTHER_SPELLINGS: Final = {code.lower(): code for code in TYPES} | {"nullvalue": "NULL"}
@@ -46,6 +46,19 @@ def other_data(members: dict[str, Any], known: Collection[str] = ()) -> list[str
     ]
 
 
+def check_skipped(value: Any, name: str, where: str, options: ReadOptions) -> None:
+    """Raise `InvalidFile` if a member that is not read contains an item. Anything else only describes the items."""
+    waiting = [value]
+    for each in waiting:
+        if isinstance(each, dict) and has_key(each, options):
+            raise InvalidFile(
+                f"{where}: {listed([name])} contains an item that would not be read:"
+                " move it to the other items, or remove it"
+            )
+        if isinstance(each, dict | list):
+            waiting += each.values() if isinstance(each, dict) else each
+
+
 def change_of(value: Any, where: str, options: ReadOptions) -> Change:
     """Return the change that a JSON value stands for. Raises `InvalidFile`."""
     if not isinstance(value, dict):
@@ -72,8 +85,10 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
     match value:
         case {"PutRequest": {"Item": held}}:
             change, wrapper = put, "PutRequest"
-        case {"Item": held} | {"NewImage": held}:
-            change, wrapper = put, "Item" if "Item" in value else "NewImage"
+        case {"Item": held}:
+            change, wrapper = put, "Item"
+        case {"NewImage": held}:
+            change, wrapper = new_image, "NewImage"
         case {"DeleteRequest": {"Key": held}}:
             change, wrapper = delete, "DeleteRequest"
         case {"Keys": held} if not options.plain:
@@ -93,6 +108,8 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
         except NotPlainJson:
             raise error from None
     if wrapper and len(value) > 1 and (skipped := other_data(value, (wrapper, *_OF_CHANGES))):
+        for name in skipped:
+            check_skipped(value[name], name, where, options)
         options.warn(f"{where}: read {wrapper}, and skipped {listed(skipped)}")
     return change(item, where)
 

@@ -1,14 +1,17 @@
-"""The keys of imported items: whether an item has one, and whether an earlier item had the same."""
+"""Whether a table accepts an item of a file, and which key the item has."""
 
 import hashlib
-import sqlite3
 from contextlib import suppress
-from typing import Any
+from typing import Any, Final
 
-from trinamo.formats.errors import FileError, InvalidFile
-from trinamo.item_files.changes import Change, listed
-from trinamo.item_files.values import TYPES, Item, display_item
+from trinamo.formats.errors import InvalidFile
+from trinamo.item_files.changes import Change, ReadOptions, canonical_item, listed
+from trinamo.item_files.values import TYPES, Item
+from trinamo.model.requests.limits import PARTITION_KEY_SIZE_MAX, SORT_KEY_SIZE_MAX
 from trinamo.model.values.numbers import NumberError, canonical
+from trinamo.model.values.sizes import value_size
+
+_KEY_SIZES_MAX: Final = (PARTITION_KEY_SIZE_MAX, SORT_KEY_SIZE_MAX)
 
 
 def item_in(change: Change) -> Item:
@@ -18,18 +21,34 @@ def item_in(change: Change) -> Item:
     return item
 
 
-def key_of(change: Change, types: dict[str, str], *, is_seed: bool = False) -> bytes:
-    """Return a digest of the key, whose attributes and their types are `types`. Raises `InvalidFile`."""
-    item = item_in(change)
+def valid_item(item: Item, where: str, options: ReadOptions) -> Item:
+    """Return the canonical form of an item. Raises `InvalidFile` if the table would reject one of its values."""
+    try:
+        item = canonical_item(item)
+    except ValueError as error:
+        raise InvalidFile(f"{where}: {error}") from None
+    for name, code in options.key_types.items():
+        if name in item and not (held := item[name].get(code)):
+            if held is None:
+                raise InvalidFile(f"{where}: {_wrong_type(name, item[name], options)}")
+            remedy = "" if name in options.key else ": omit the attribute to keep the item out of the index"
+            raise InvalidFile(f"{where}: the key {name} is empty{remedy}")
+    for name, size_max in zip(options.key, _KEY_SIZES_MAX, strict=False):
+        if name in item and value_size(item[name]) > size_max:
+            raise InvalidFile(f"{where}: the key {name} is longer than {size_max:,} bytes")
+    return item
+
+
+def key_of(item: Item, where: str, options: ReadOptions) -> bytes:
+    """Return a digest of an item's key. Raises `InvalidFile`."""
     parts = []
-    for name, code in types.items():
+    for name in options.key:
         if name not in item:
-            raise InvalidFile(
-                f"{change.where}: the item lacks the key {name}; it has {listed(item) or 'nothing'}"
-            )
+            raise InvalidFile(f"{where}: the item lacks the key {name}; it has {listed(item) or 'nothing'}")
+        code = options.key_types[name]
         held = item[name].get(code)
         if held is None:
-            raise InvalidFile(f"{change.where}: {_wrong_type(name, item[name], code, is_seed)}")
+            raise InvalidFile(f"{where}: {_wrong_type(name, item[name], options)}")
         if code == "N" and isinstance(held, str):
             with suppress(NumberError):  # the service reports it
                 held = canonical(held)
@@ -37,42 +56,14 @@ def key_of(change: Change, types: dict[str, str], *, is_seed: bool = False) -> b
     return hashlib.blake2b(repr(parts).encode(), digest_size=12).digest()
 
 
-def _wrong_type(name: str, value: dict[str, Any], code: str, is_seed: bool) -> str:
+def _wrong_type(name: str, value: dict[str, Any], options: ReadOptions) -> str:
     [(found, held)] = value.items()
     typed = found == "M" and isinstance(held, dict) and len(held) == 1 and held.keys() <= TYPES
     remedy = (
-        "a file cannot mix plain JSON and DynamoDB JSON" if is_seed else "omit --plain to read DynamoDB JSON"
+        "a file cannot mix plain JSON and DynamoDB JSON"
+        if options.is_seed
+        else "omit --plain to read DynamoDB JSON"
     )
     advice = f"; {remedy}" if typed else ""
-    return f"the key {name} is of type {found}, but the table's key is of type {code}{advice}"
-
-
-class Replacements:
-    """Counts the items that replace earlier ones. The keys are in a temporary file, so memory does not grow."""
-
-    def __init__(self, key: tuple[str, ...]) -> None:
-        self.count = 0
-        self.first = ""
-        self._key = key
-        self._seen = sqlite3.connect("")
-        self._seen.execute("PRAGMA journal_mode = OFF")
-        self._seen.execute("CREATE TABLE seen (key BLOB PRIMARY KEY) WITHOUT ROWID")
-
-    def add(self, change: Change, key: bytes) -> bool:
-        """Note a change, and return whether it puts a key that no earlier item has. Raises `FileError` if the disk is full."""
-        try:
-            if "DeleteRequest" in change.write:
-                self._seen.execute("DELETE FROM seen WHERE key = ?", (key,))
-                return False
-            if self._seen.execute("INSERT OR IGNORE INTO seen VALUES (?)", (key,)).rowcount:
-                return True
-        except sqlite3.Error as error:
-            raise FileError(f"the temporary file of keys: {error}") from None
-        self.count += 1
-        if not self.first:
-            item = item_in(change)
-            self.first = f"{change.where}, {display_item({name: item[name] for name in self._key})[:200]}"
-        return False
-
-    def close(self) -> None:
-        self._seen.close()
+    whose = "the table's" if name in options.key else "an index's"
+    return f"the key {name} is of type {found}, but {whose} key is of type {options.key_types[name]}{advice}"

@@ -13,13 +13,17 @@ _OF_TERRAFORM: Final = "aws_dynamodb_table"
 _PRIMARY_KEYS: Final = ("KeySchema", "KeyAttributes")  # of a request or description, and of NoSQL Workbench
 _TABLE: Final = re.compile("|".join([_TYPE.pattern, f'"{_OF_TERRAFORM}"', *_PRIMARY_KEYS]))
 _REPEATABLE: Final = ("<<", "//")  # YAML's merges, and comments in Terraform's JSON
+_REMEDY: Final = "only one value can be loaded, so merge them or remove one"
 
 
 def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
-    """Yield a note for each value that is lost, if it is a part of a table or contains one, or if the file `has_items`."""
+    """Yield a note for each value that is lost, if it is a part of a table or contains one.
+
+    In a file that `has_items`, each lost value raises `ValueError`.
+    """
     if not has_items and (len(source.text) > _CHARACTERS_MAX or not _TABLE.search(source.text)):
         return
-    if _is_json_without_repeats(source.text):
+    if (in_json := _repeated_in_json(source.text)) == []:
         return
     import yaml
 
@@ -27,6 +31,8 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
     try:
         waiting: list[tuple[Any, bool]] = [(yaml.compose(text, yaml.CSafeLoader), has_items)]
     except yaml.YAMLError:
+        if has_items and in_json:  # YAML lacks the escapes of surrogate pairs
+            raise ValueError(f"{source.name}: an object repeats {in_json[0]}; {_REMEDY}") from None
         return  # JavaScript, or JSON with comments
     seen: set[int] = set()  # aliases share their nodes
     for node, in_table in waiting:
@@ -43,6 +49,7 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
         ]
         types = (value.value for key, value in pairs if key.value == "Type" and isinstance(value.value, str))
         last = {key.value: key for key, _ in pairs}
+        kept = {key.value: value for key, value in pairs}
         is_table = in_table or any(map(_TYPE.match, types)) or any(each in last for each in _PRIMARY_KEYS)
         for key, value in pairs:
             is_of_table = is_table or key.value == _OF_TERRAFORM
@@ -50,7 +57,11 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
                 waiting.append((value, is_of_table))
             elif is_of_table or _TABLE.search(text, value.start_mark.index, value.end_mark.index):
                 lost = Source(source.name, line=key.start_mark.line + 1)
-                yield repetition(key.value, lost, last[key.value].start_mark.line + 1)
+                later_line = last[key.value].start_mark.line + 1
+                if not has_items:
+                    yield repetition(key.value, lost, later_line)
+                elif _text_of(value, text) != _text_of(kept[key.value], text):
+                    raise ValueError(f"{lost}: {key.value} is repeated in line {later_line}; {_REMEDY}")
 
 
 def repetition(key: str, lost: Source, later_line: int) -> str:
@@ -58,15 +69,25 @@ def repetition(key: str, lost: Source, later_line: int) -> str:
     return f"{lost}: {key} is repeated in line {later_line}; this one is left out"
 
 
-def _is_json_without_repeats(text: str) -> bool:
-    """This is much faster than finding the lines with YAML's parser, and files of items can be large."""
+def _text_of(node: Any, text: str) -> str:
+    return text[node.start_mark.index : node.end_mark.index]
 
-    def check(pairs: list[tuple[str, Any]]) -> None:
-        if len(pairs) > 1 and len(dict(pairs)) < len(pairs):
-            raise ValueError
+
+def _repeated_in_json(text: str) -> list[str] | None:
+    """Return the names whose values are lost, or None if this is not JSON.
+
+    This is much faster than finding the lines with YAML's parser, and files of items can be large.
+    """
+    names: list[str] = []
+
+    def members(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        found = dict(pairs)
+        if len(found) < len(pairs):
+            names.extend(name for name, value in pairs if value != found[name] and name not in _REPEATABLE)
+        return found
 
     try:
-        json.loads(text, object_pairs_hook=check)
+        json.loads(text, object_pairs_hook=members, parse_float=str)
     except ValueError:
-        return False
-    return True
+        return None
+    return names

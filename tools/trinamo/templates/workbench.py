@@ -69,9 +69,11 @@ def _read_table(reading: Reading, source: Source, table: Watched) -> None:
         {"AttributeName": attribute, "AttributeType": code} for attribute, code in types.items()
     ]
     reading.add_table(source, typed(request), region)
-    for holder in (table, *(table.get("TableFacets") or ())):
+    facets = ((source.at("TableFacets", at), each) for at, each in enumerate(table.get("TableFacets") or ()))
+    for place, holder in ((source, table), *facets):
         rows = holder.whole("TableData") or []
-        add_items(reading, source, name, list(map(typed_item, rows)) if isinstance(rows, list) else rows)
+        items = list(map(typed_item, rows)) if isinstance(rows, list) else rows
+        add_items(reading, place.at("TableData"), name, items)
 
 
 def _read_scaling(
