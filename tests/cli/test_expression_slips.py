@@ -52,14 +52,13 @@ def transact(action, *flags):
         "NOT owner > m",
         "NOT owner BETWEEN x AND zz",
         "NOT shelf BETWEEN 4000 AND 5000",
-        "\"owner\" <> 'zoe'",
         '"owner" <> zoe',
-        '"copies" <> 3',
-        "NOT \"owner\" IN ('zoe')",
         "lent <> True",
         "note <> NULL",
         "note <> None",
-        'owner <> {"S": "zoe"}',
+        'copies <> "3"',
+        "NOT copies IN ('2', '3')",
+        'lent <> "true"',
     ],
 )
 def test_a_guard_with_a_slip_protects_its_item(guard):
@@ -97,58 +96,73 @@ def test_a_correct_guard_lets_the_write_through_quietly(guard):
     assert stored() == []
 
 
-def guarded_write(command, shelf, guard):
-    if command == "put":
-        return run_in_process("item", "put", "books", f'{{"id": "a", "shelf": {shelf}}}', "--if", guard)
-    if command == "update":
-        return run_in_process("item", "update", "books", KEY, f"SET x = 1, shelf = {shelf}", "--if", guard)
-    if command == "transact put":
-        return transact({"put": "books", "if": guard, "item": {"id": "a", "shelf": shelf}})
-    return transact({"update": "books", "key": {"id": "a"}, "if": guard, "changes": f"SET shelf = {shelf}"})
-
-
-@pytest.mark.parametrize("command", ["put", "update", "transact put", "transact update"])
-def test_a_write_may_convert_the_string_that_its_guard_names(command):
-    assert guarded_write(command, 1, "shelf <> 4711").status == 1
-    assert guarded_write(command, 4711, "shelf <> 4711 AND owner <> zoe").status == 1
+@pytest.mark.parametrize(
+    ("guard", "hint", "exact"),
+    [
+        ("shelf <> 4711", 'shelf has the string "4711"', 'shelf <> {"N": "4711"}'),
+        ('copies <> "3"', "copies is 3: omit the quotes", 'copies <> {"S": "3"}'),
+    ],
+)
+def test_a_guard_that_means_a_type_needs_dynamodb_json(guard, hint, exact):
+    assert hint in error_of("item", "update", "books", KEY, "SET shelf = 4711", "--if", guard, status=1)
+    assert hint in transact({"check": "books", "key": {"id": "a"}, "if": guard}).stderr
     assert stored() == [BOOK]
-    converted = guarded_write(command, 4711, "shelf <> 4711")
-    assert (converted.status, stored()[0]["shelf"]) == (0, {"N": "4711"})
-    assert 'shelf has the string "4711"' in converted.stderr
-    assert guarded_write(command, 4711, "shelf <> 4711").status == 1
-    assert guarded_write(command, 5, "shelf <> 5").stderr == ""
-
-
-@pytest.mark.parametrize("guard", ['copies <> "3"', "NOT copies IN ('2', '3')", 'lent <> "true"'])
-def test_a_guard_that_passes_only_because_of_its_quotes_warns(guard):
-    assert run_in_process("item", "update", "books", KEY, "REMOVE x", "--if", 'shelf <> "3"').stderr == ""
-    for result in (
-        transact({"check": "books", "key": {"id": "a"}, "if": guard}),
-        run_in_process("item", "delete", "books", KEY, "--if", guard),
-    ):
-        assert (result.status, result.stderr.count("omit the quotes")) == (0, 1)
+    output_of("item", "delete", "books", '{"id": {"S": "a"}}', "--if", exact, "--dynamodb-json")
     assert stored() == []
 
 
-def test_json_that_repeats_a_name_warns():
-    action = b'{"check": "books", "key": {"id": "a"}, "if": "copies > 5", "if": "copies > 1"}'
+@pytest.mark.parametrize(
+    ("condition", "reason"),
+    [
+        ("\"owner\" <> 'zoe'", "backticks"),
+        ("'copies' <> 3", "backticks"),
+        ("NOT \"owner\" IN ('zoe')", "backticks"),
+        ('owner <> {"S": "zoe"}', "--dynamodb-json"),
+    ],
+)
+def test_a_condition_that_is_true_for_every_item_is_rejected(condition, reason):
+    assert reason in error_of("item", "delete", "books", KEY, "--if", condition, status=2)
+    assert reason in error_of("scan", "books", "--filter", condition, status=2)
+    assert reason in transact({"delete": "books", "key": {"id": "a"}, "if": condition}).stderr
+    assert stored() == [BOOK]
+
+
+def test_json_that_repeats_a_name_is_rejected():
+    action = b'{"delete": "books", "key": {"id": "a"}, "if": "copies > 5", "if": "copies > 1"}'
     for result in (
         run_in_process("item", "transact", "-", stdin=action),
         run_in_process("item", "update", "books", KEY, 'SET m = {"n": 1, "n": 2}'),
-        run_in_process("item", "put", "books", '{"id": "b", "n": 1, "n": 2}'),
-        run_in_process("item", "delete", "books", '{"id": "a", "id": "b"}'),
+        run_in_process("item", "put", "books", "-", stdin=b'{"id": "b", "n": 1, "n": "1"}'),
+        run_in_process("item", "delete", "books", '{"id": "b", "id": "a"}'),
+        run_in_process("item", "get", "books", '{"id": "b", "id": "a"}'),
     ):
-        assert (result.status, result.stderr.count("only the last value")) == (0, 1)
+        assert (result.stdout, result.stderr.count("an object repeats")) == ("", 1)
+        assert result.status
+    assert stored() == [BOOK]
 
 
-def test_an_item_with_one_attribute_in_dynamodb_json_warns():
+def test_an_item_with_one_attribute_in_dynamodb_json_is_rejected():
     item = {"id": "b", "tags": {"SS": ["new"]}}
-    for result in (
-        run_in_process("item", "put", "books", json.dumps(item)),
-        transact({"put": "books", "item": item}),
-    ):
-        assert (result.status, result.stderr.count("tags is read as a map")) == (0, 1)
-    output_of("item", "put", "books", '{"id": "b", "sizes": {"S": 2}}')
+    assert "--dynamodb-json" in error_of("item", "put", "books", json.dumps(item), status=2)
+    assert "--dynamodb-json" in transact({"put": "books", "item": item}).stderr
+    assert stored() == [BOOK]
+    output_of("item", "put", "books", '{"id": "a", "sizes": {"S": 2}, "shirt": {"$M": {"S": "small"}}}')
+    assert stored()[0]["shirt"] == {"M": {"S": {"S": "small"}}}
+
+
+def test_a_request_of_aws_keeps_its_token_and_has_no_unknown_members():
+    update = {
+        "TableName": "books",
+        "Key": {"id": {"S": "a"}},
+        "UpdateExpression": "ADD copies :one",
+        "ExpressionAttributeValues": {":one": {"N": "1"}},
+    }
+    request = {"TransactItems": [{"Update": update}], "ReturnConsumedCapacity": "NONE"}
+    for _ in range(2):
+        result = transact(request | {"ClientRequestToken": "restock"})
+        assert (result.status, result.stderr) == (0, "")
+    assert "ClientToken" in transact(request | {"ClientToken": "restock"}).stderr
+    assert stored()[0]["copies"] == {"N": "4"}
 
 
 def test_a_piped_item_with_a_map_that_looks_like_dynamodb_json_is_quiet():
@@ -162,11 +176,10 @@ def test_an_attribute_that_is_named_like_a_constant_is_still_compared():
     assert stored() == []
 
 
-def test_a_guard_that_has_no_room_for_a_second_reading_is_sent_with_a_warning():
+def test_a_guard_that_has_no_room_for_a_second_reading_is_rejected():
     guard = " AND ".join(f"copies <> {number}" for number in range(10, 150))
-    result = run_in_process("item", "delete", "books", KEY, "--if", guard)
-    assert (result.status, stored()) == (0, [])
-    assert "too long" in result.stderr
+    assert "too long" in error_of("item", "delete", "books", KEY, "--if", guard, status=2)
+    assert stored() == [BOOK]
 
 
 def test_a_failed_guard_names_missing_quotes_only_if_the_item_suggests_them():
@@ -182,20 +195,42 @@ def test_a_failed_guard_names_missing_quotes_only_if_the_item_suggests_them():
 
 
 @pytest.mark.parametrize("command", [("scan", "books"), ("query", "books", "id = 'a'")])
-def test_a_filter_warns_of_a_word_that_no_item_has(command):
-    for condition in "owner = zoe", "owner <> zoe", "shelf = 04711", "\"owner\" = 'zoe'":
-        result = run_in_process(*command, "--filter", condition)
-        assert result.status == 0
-        assert "quotes" in result.stderr or "backticks" in result.stderr
+def test_a_filter_rejects_a_word_that_seems_to_be_a_string(command):
+    for condition in "owner = ann", "owner <> zoe", "state = lent", "begins_with(owner, zo)":
+        assert "quotes" in error_of(*command, "--filter", condition, "--select", "id", status=1)
+    assert "quotes" in error_of(*command, "--filter", "shelf = 07", status=2)
+    assert output_of(*command, "--filter", "owner <> `ann`", "--select", "id") == [KEY]
     assert output_of(*command, "--filter", "copies <> out") == []
     assert output_of(*command, "--filter", "copies = out", "--select", "id") == [KEY]
     assert output_of(*command, "--filter", "lent <> True") == []
     assert output_of(*command, "--filter", "lent = True", "--select", "id") == [KEY]
 
 
+@pytest.mark.slow
+def test_a_filter_accepts_an_attribute_that_only_a_late_item_has():
+    output_of("table", "create", "loans", "id", "day:N")
+    assert output_of("scan", "loans", "--filter", "fee = paid") == []
+    loans = [{"id": "a", "day": day, "fee": 2} for day in range(150)]
+    loans[-1]["paid"] = 2
+    output_of("import", "loans", "-", "--plain", stdin=json.dumps(loans).encode())
+    command = "query", "loans", "id = 'a'", "--select", "day", "--consistent", "--filter"
+    assert output_of(*command, "fee = paid") == ['{"day": 149}']
+    assert "no item has" in error_of(*command, "fee = payed", status=1)
+
+
 @pytest.mark.parametrize(
     "value",
-    ["00501", "-00501", "2031-04", "04-2031", "2031-11-09", "867-0309", "if_not_exists(x, 00501)"],
+    [
+        "09",
+        "0815",
+        "-00501",
+        "2031-04",
+        "12-5",
+        "1.5-2.5",
+        "2031-11-09",
+        "867-5309",
+        "if_not_exists(x, 00501)",
+    ],
 )
 def test_digits_that_look_like_a_string_are_rejected(value):
     assert "in quotes" in error_of("item", "update", "books", KEY, f"SET x = {value}", status=2)
@@ -204,22 +239,11 @@ def test_digits_that_look_like_a_string_are_rejected(value):
 
 
 @pytest.mark.parametrize(
-    ("value", "number", "warns"),
-    [
-        ("09", "9", True),
-        ("045", "45", True),  # date +%j
-        ("0815", "815", True),  # date +%H%M
-        ("081559", "81559", True),
-        ("12-5", "7", True),
-        ("2000-10", "1990", True),  # $balance-$amount
-        ("300-1500", "-1200", True),
-        ("2031 - 04", "2027", False),
-        ("copies+007", "10", False),
-    ],
+    ("value", "number"), [("2031 - 04", "2027"), ("copies+007", "10"), ("copies-1", "2")]
 )
-def test_digits_that_a_script_may_mean_as_a_number_are_stored(value, number, warns):
-    result = run_in_process("item", "update", "books", KEY, f"SET x = {value}")
-    assert (stored()[0]["x"], bool(result.stderr)) == ({"N": number}, warns)
+def test_digits_in_arithmetic_are_a_number(value, number):
+    output_of("item", "update", "books", KEY, f"SET x = {value}")
+    assert stored()[0]["x"] == {"N": number}
 
 
 def test_the_flag_for_dynamodb_json_applies_to_expressions():
@@ -247,10 +271,14 @@ def test_a_guard_may_exclude_a_map_that_is_invalid_as_dynamodb_json(value):
     assert (result.status, stored()) == (0, []), result.stderr
 
 
-def test_dynamodb_json_without_its_flag_is_a_map_with_a_warning():
-    result = run_in_process("item", "update", "books", KEY, 'SET n = {"N": "6"}')
-    assert "--dynamodb-json" in result.stderr
-    assert stored()[0]["n"] == {"M": {"N": {"S": "6"}}}
+def test_dynamodb_json_becomes_a_map_only_with_a_mark():
+    typed = "item", "update", "books", '{"id": {"S": "a"}}', "--dynamodb-json"
+    assert "--dynamodb-json" in error_of("item", "update", "books", KEY, 'SET n = {"N": "6"}', status=2)
+    assert "not valid DynamoDB JSON" in error_of(*typed, 'SET n = {"N": 6}', status=2)
+    assert stored() == [BOOK]
+    output_of("item", "update", "books", KEY, 'SET n = {"$M": {"N": "6"}}')
+    output_of(*typed, 'SET m = {"$M": {"N": "6"}}')
+    assert stored()[0]["n"] == stored()[0]["m"] == {"M": {"N": {"S": "6"}}}
 
 
 def test_a_query_reads_a_binary_key_as_base64():

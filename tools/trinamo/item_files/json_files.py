@@ -50,7 +50,11 @@ _Record = tuple[_Table | None, Any, str]
 
 def read_json(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[Change]:
     """Yield the changes in a JSON file. Raises `FileError`."""
-    walk = _Walk(JsonStream(decoded(file, name, options), name, options.warn), options)
+
+    def warn(problem: str) -> None:
+        options.warn(f"{problem}; only the last value was read")
+
+    walk = _Walk(JsonStream(decoded(file, name, options), name, warn), options)
     try:
         for value, where in _of_one_table(walk, options):
             yield change_of(value, where, options)

@@ -108,9 +108,7 @@ class JsonStream:
     def skip(self, length: int) -> None:
         """Consume the value that `look` returned."""
         if self._repeated:
-            self._warn(
-                f"{self.where()}: an object repeats {listed(self._repeated)}; only the last value was read"
-            )
+            self._warn(f"{self.where()}: an object repeats {listed(self._repeated)}")
         self._at += length
 
     def value(self, size_max: int = LINE_SIZE_MAX) -> Any:

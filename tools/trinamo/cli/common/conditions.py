@@ -5,13 +5,12 @@ missing. The text cannot tell this slip from `paid <> due`, so a write needs its
 
     status <> paid            →  status <> paid AND status <> "paid"
     NOT contains(tags, vip)   →  NOT (contains(tags, vip) OR attribute_not_exists(vip) AND contains(tags, "vip"))
-    "status" <> 'paid'        →  "status" <> 'paid' AND status <> 'paid'
+    total <> "5"              →  total <> "5" AND total <> 5
 
 Only a term that a slip makes true gets a second reading: `<>`, and any other term below NOT. The service evaluates
-both readings in the write itself. A filter stays as typed, and `Doubt` helps to warn about it.
+both readings in the write itself. A name in backticks and a value in DynamoDB JSON have only one reading.
 
-A correct script may mean a literal's type, as in `SET n = 5` if `n <> 5`, which converts the string "5". If only such a
-second reading has failed a write, the write is sent again without that reading, and with a warning.
+A filter stays as typed. Its `Doubt`s are settled by the items, before any is printed.
 """
 
 import copy
@@ -22,8 +21,13 @@ from typing import Any, Final, TypeAlias
 
 import attrs
 
-from trinamo.cli.common.expressions import FOR_HINTS, RequestExpressions
-from trinamo.cli.common.literals import CODE, typed_value
+from trinamo.cli.common.expressions import (
+    FOR_HINTS,
+    PADDED,
+    InvalidExpression,
+    RequestExpressions,
+    leading_zero,
+)
 from trinamo.expressions import ExpressionError, parse_condition, print_tree
 from trinamo.expressions.syntax import (
     And,
@@ -51,7 +55,7 @@ _NUMBER_OR_BOOLEAN: Final = re.compile(
     r"0|-?[1-9][0-9]{0,30}|-?(0|[1-9][0-9]{0,15})\.[0-9]{0,15}[1-9]|true|false"
 )
 _STRING_FUNCTIONS: Final = ("contains", "begins_with")
-_QUOTING: Final = "put strings in quotes, and attribute names in `backticks`"
+QUOTING: Final = "put strings in quotes, and attribute names in `backticks`"
 
 
 @attrs.frozen
@@ -68,14 +72,20 @@ class Doubt:
         """Whether an item has the attribute that the operand names."""
         return _value_at(item, self.path) is not None
 
+    def as_string_in(self, item: Item) -> str:
+        """Return a sentence if the other operand has this text in an item, and else ""."""
+        stored, string = _value_at(item, self.compared_with) or {}, {"S": self.text}
+        if stored == string or self.text in stored.get("SS", ()) or string in stored.get("L", ()):
+            return f"{'.'.join(self.compared_with)} has the string {display_value(string)}"
+        return ""
+
 
 @attrs.frozen
 class _OtherType:
-    """A second reading that compares an attribute with the text of a `literal` in another type."""
+    """A second reading that compares an attribute with the number or Boolean that a string spells."""
 
     path: _Names
-    literal: AttributeValue
-    placeholder: str
+    value: AttributeValue
 
 
 @attrs.frozen
@@ -91,41 +101,27 @@ class Condition:
         members = {"ConditionExpression": self.expression}
         return members | ({FOR_HINTS: "ALL_OLD"} if self.doubts or self.other_types else {})
 
-    def drop_other_types(self, expressions: RequestExpressions, item: Item | None) -> list[str]:
-        """Drop the second readings that match this item, if the literal's type may be meant. Return a warning for each.
-
-        The request shares `expressions.values`, so it can then be sent again.
-        """
-        warnings = []
-        for other in self.other_types:
-            stored = _value_at(item or {}, other.path)
-            if stored is None or stored == other.literal or stored != expressions.values[other.placeholder]:
-                continue
-            name, shown, literal = ".".join(other.path), display_value(stored), display_value(other.literal)
-            if "S" in other.literal:
-                warnings.append(
-                    f"{name} is {shown}, which differs from the string {literal}: to match it, omit the quotes"
-                )
-            elif expressions.assigned.get(other.path) == other.literal:
-                warnings.append(
-                    f"{name} has the string {shown}, which differs from {literal}: to match it, add quotes"
-                )
-            else:
-                continue
-            expressions.values[other.placeholder] = other.literal
-        return warnings
-
     def hint(self, item: Item | None) -> str:
-        """Return an addition to the error of a failed condition, if the item suggests that quotes are missing."""
+        """Return an addition to the error of a failed condition, if the item suggests that its quotes are wrong."""
         if not item:
             return ""
+        for other in self.other_types:
+            if _value_at(item, other.path) == other.value:
+                shown = display_value(other.value)
+                return (
+                    f"; {'.'.join(other.path)} is {shown}: omit the quotes, or compare it with the string "
+                    f'{{"S": "{shown}"}} and --dynamodb-json'
+                )
         for doubt in self.doubts:
-            stored = _value_at(item, doubt.compared_with) or {}
-            string = {"S": doubt.text}
-            if stored == string or doubt.text in stored.get("SS", ()) or string in stored.get("L", ()):
-                return f"; {'.'.join(doubt.compared_with)} has the string {display_value(string)}: {_QUOTING}"
+            if found := doubt.as_string_in(item):
+                typed = (
+                    ""
+                    if doubt.path
+                    else "; a value in DynamoDB JSON, with --dynamodb-json, matches only its type"
+                )
+                return f"; {found}: {QUOTING}{typed}"
             if doubt.path and not doubt.is_in(item):
-                return f"; the item has no attribute {doubt.text}: {_QUOTING}"
+                return f"; the item has no attribute {doubt.text}: {QUOTING}"
         return ""
 
 
@@ -138,8 +134,8 @@ def read_filter(expressions: RequestExpressions, text: str) -> Condition:
     """Return a filter. Its doubts are the words that were read as attributes. Raises `InvalidExpression`."""
     condition = _read(expressions, text, guards=False)
     for doubt in condition.doubts:
-        if CODE.match(doubt.text):
-            expressions.warnings.append(f"{doubt.text} is read as a number: put strings in quotes")
+        if doubt.compared_with and PADDED.match(doubt.text):
+            raise InvalidExpression(leading_zero(doubt.text))
     return attrs.evolve(condition, doubts=[doubt for doubt in condition.doubts if doubt.path])
 
 
@@ -152,8 +148,10 @@ def _read(expressions: RequestExpressions, text: str, *, guards: bool) -> Condit
     try:  # on a copy, because the service rejects unused placeholders
         parse_condition(print_tree(_Readings(copy.deepcopy(expressions), guards).of(tree)))
     except ExpressionError:
-        expressions.warnings.append("the condition is too long to be checked for missing quotes")
-        return Condition(typed)
+        raise InvalidExpression(
+            "the condition is too long to be checked for missing quotes: shorten it, "
+            "or write its values in DynamoDB JSON, with --dynamodb-json"
+        ) from None
     readings = _Readings(expressions, guards)
     rewritten = readings.of(tree)
     tested = {readings.names(path) for path in _tested_for_existence(tree)}
@@ -190,7 +188,7 @@ class _Readings:
             if (text := self.unquoted(operand)) is not None and self.constant(term, operand) is None:
                 self.doubts.append(Doubt(text, self.names(operand), self.names(subject)))
         if (name := self.quoted_name(subject)) and all(isinstance(operand, Value) for operand in rest):
-            self.expressions.warnings.append(
+            raise InvalidExpression(
                 f'"{name}" is a string, so it is the same for every item: put attribute names in `backticks`'
             )
 
@@ -214,8 +212,6 @@ class _Readings:
         name = self.quoted_name(subject)
         if name is None and not isinstance(subject, Path):
             return
-        if name is not None and all(isinstance(operand, Value) for operand in rest):
-            yield _with_operands(term, [Path((self.expressions.name(name),)), *rest])
         if is_equality and self.names(subject):
             readers.append(self.without_quotes)
         for reader in readers:
@@ -225,12 +221,8 @@ class _Readings:
             first = subject if name is None else Path((self.expressions.name(name),))
             operands = list(map(self.replaced, rest, values))
             reading: ConditionTree = _with_operands(term, [first, *operands])
-            if is_equality and reader != self.foreign_value:
-                self.other_types += [
-                    _OtherType(self.names(first), self.expressions.values[old.placeholder], new.placeholder)
-                    for old, new in zip(rest, operands, strict=True)
-                    if isinstance(old, Value) and isinstance(new, Value) and old != new
-                ]
+            if reader == self.without_quotes:
+                self.other_types += [_OtherType(self.names(first), value) for value in values if value]
             # An order or a substring often holds by chance, so there a stored attribute settles the doubt.
             words = [each for each, value in zip(rest, values, strict=True) if value and self.names(each)]
             if words and not is_equality:
@@ -269,8 +261,8 @@ class _Readings:
 
     def without_quotes(self, operand: Operand) -> AttributeValue | None:
         """Return the number or the Boolean that a string spells."""
-        text = self.expressions.values[operand.placeholder].get("S") if isinstance(operand, Value) else None
-        if not isinstance(text, str) or not _NUMBER_OR_BOOLEAN.fullmatch(text):
+        text = self.quoted(operand)
+        if text is None or not _NUMBER_OR_BOOLEAN.fullmatch(text):
             return None
         return {"BOOL": text == "true"} if text in _CONSTANTS else {"N": text}
 
@@ -283,20 +275,23 @@ class _Readings:
         return self.foreign_value(operand) if is_constant else None
 
     def foreign_value(self, operand: Operand) -> AttributeValue | None:
-        """Return the value of a constant as Python spells it, or of DynamoDB JSON that lacks its flag."""
+        """Return the value of a constant as Python spells it."""
         if isinstance(operand, Value):
-            typed = typed_value(self.expressions.values[operand.placeholder])
-            return typed if typed is not None and _is_valid(typed) else None
+            return None
         text = (self.unquoted(operand) or "").lower()
         text = "null" if text == "none" else text
         return to_value(json.loads(text)) if text in _CONSTANTS else None
 
-    def quoted_name(self, operand: Operand) -> str | None:
-        """Return the attribute that PartiQL would read in a string in double quotes."""
-        if not isinstance(operand, Value) or operand.placeholder not in self.expressions.in_double_quotes:
+    def quoted(self, operand: Operand) -> str | None:
+        """Return the text of a string that was typed in quotes."""
+        if not isinstance(operand, Value) or operand.placeholder not in self.expressions.in_quotes:
             return None
-        text: str = self.expressions.values[operand.placeholder]["S"]
-        return text if _NAME.fullmatch(text) else None
+        return str(self.expressions.values[operand.placeholder]["S"])
+
+    def quoted_name(self, operand: Operand) -> str | None:
+        """Return the attribute that a string may be meant as. PartiQL has names in quotes."""
+        text = self.quoted(operand)
+        return text if text and _NAME.fullmatch(text) else None
 
     def replaced(self, operand: Operand, value: AttributeValue | None) -> Operand:
         return operand if value is None else Value(self.expressions.value(value))
@@ -333,14 +328,3 @@ def _value_at(item: Item, path: _Names) -> AttributeValue | None:
     for name in path:
         value = (value or {}).get("M", {}).get(name)
     return value if path else None
-
-
-def _is_valid(value: AttributeValue) -> bool:
-    """Whether DynamoDB accepts a value. `{"N": "north"}` can only be meant as a map."""
-    from trinamo.model.requests.errors import ApiError
-    from trinamo.model.values.validation import read_attributes
-
-    try:
-        return read_attributes({"value": copy.deepcopy(value)}).error is None
-    except ApiError:
-        return False

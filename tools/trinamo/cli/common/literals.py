@@ -1,21 +1,10 @@
-"""The values in a typed expression that need a closer look: DynamoDB JSON, and digits that may be a string."""
+"""The JSON of a command that needs a closer look: DynamoDB JSON without its flag, and repeated names."""
 
+import copy
 import json
-import re
-from typing import Any, Final
+from typing import Any
 
-from trinamo.item_files.values import AttributeValue, Item
-
-PADDED: Final = re.compile(r"-?0[0-9]")
-"""The start of a number that JSON would reject."""
-CODE: Final = re.compile(r"-?0[0-9]{2}")
-"""The start of a ZIP code or an ID."""
-FROM_DATE: Final = re.compile(r"-?0([0-9]{1,3}|[0-9]([0-5][0-9]){2})(\.[0-9]+)?")
-"""A number that a script may have from `date`, as with %m, %j, %H%M or %H%M%S."""
-DATE_OR_PHONE: Final = re.compile(
-    r"(19|20)[0-9]{2}-0[0-9]+ | 0[0-9]-(19|20)[0-9]{2} | [0-9]{3,}-0[0-9]{3,} | 0[0-9]{4,}-[0-9]+", re.VERBOSE
-)
-"""Two numbers with a hyphen that no script means as a subtraction. Without a leading zero, they may be `$a-$b`."""
+from trinamo.item_files.values import AttributeValue, display_value, to_value
 
 
 def typed_value(plain: AttributeValue) -> AttributeValue | None:
@@ -40,27 +29,46 @@ def typed_value(plain: AttributeValue) -> AttributeValue | None:
     return None
 
 
-def typed_attribute_warnings(item: Item) -> list[str]:
-    """Return a warning if some attributes of a plain item are DynamoDB JSON. If all are, the service rejects the key."""
-    names = [name for name, value in item.items() if typed_value(value) is not None]
-    if not 0 < len(names) < len(item):
-        return []
-    return [
-        f"{names[0]} is read as a map: DynamoDB JSON needs --dynamodb-json, and a type for each attribute"
-    ]
+def check_plain(plain: Any) -> None:
+    """Raise `ValueError` if a value from `load_plain` is valid DynamoDB JSON, which would become a map."""
+    if _is_typed(plain):
+        raise ValueError(
+            f"{display_value(to_value(plain))[:40]} is DynamoDB JSON, which needs --dynamodb-json; "
+            'for a map, write {"$M": {…}}'
+        )
 
 
-def repeated_name_warnings(text: str | bytes) -> list[str]:
-    """Return a warning for each name to which an object in this valid JSON gives two values."""
-    repeated: dict[str, None] = {}
+def check_plain_item(plain: dict[str, Any]) -> None:
+    """Apply `check_plain` to an item that mixes both forms. If all values are typed, the service rejects the key."""
+    if not all(map(_is_typed, plain.values())):
+        for value in plain.values():
+            check_plain(value)
+
+
+def _is_typed(plain: Any) -> bool:
+    """`{"N": "north"}` is invalid in DynamoDB JSON, so it can only be meant as a map."""
+    if not isinstance(plain, dict) or "$M" in plain or (typed := typed_value(to_value(plain))) is None:
+        return False
+    from trinamo.model.requests.errors import ApiError
+    from trinamo.model.values.validation import read_attributes
+
+    try:
+        return read_attributes({"value": copy.deepcopy(typed)}).error is None
+    except ApiError:
+        return False
+
+
+def check_names(text: str | bytes) -> None:
+    """Raise `ValueError` if an object in this valid JSON gives one name two values."""
 
     def read_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         found = dict(pairs)
-        repeated.update(dict.fromkeys(name for name, value in pairs if value != found[name]))
+        for name, value in pairs:
+            if value != found[name]:
+                raise ValueError(f"an object repeats {name}: keep one value")
         return found
 
-    json.loads(text, object_pairs_hook=read_object, parse_int=str, parse_float=str)
-    return [f"an object repeats {name}; only the last value was read" for name in repeated]
+    json.loads(text, object_pairs_hook=read_object, parse_int=str.encode, parse_float=str.encode)
 
 
 def with_types(plain: AttributeValue) -> AttributeValue:

@@ -1,15 +1,15 @@
 """`trinamo item`: get, put, update and delete one item, or write several together."""
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.expressions import CONDITION, FOR_HINTS, UPDATE, InvalidExpression, RequestExpressions
-from trinamo.cli.common.literals import repeated_name_warnings
+from trinamo.cli.common.literals import check_names, check_plain_item
 from trinamo.cli.common.output import (
     Command,
     is_interactive,
@@ -18,17 +18,14 @@ from trinamo.cli.common.output import (
     print_item_lines,
     print_items,
     tell_terminal,
-    warn,
 )
 from trinamo.cli.common.target import Target, complete_table, target_options
 from trinamo.cli.data.transact import transact
-from trinamo.item_files.values import TYPES, Item, display_item, read_item
+from trinamo.item_files.values import TYPES, Item, display_item, load_plain, read_item
 
 if TYPE_CHECKING:
     from trinamo.cli.common.conditions import Condition
     from trinamo.cli.common.service import Service
-
-T = TypeVar("T")
 
 
 def _dynamodb_json(command: Command) -> Command:
@@ -102,12 +99,11 @@ def put(table: str, item: str, condition: str | None, dynamodb_json: bool, targe
     """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions(dynamodb_json=dynamodb_json)
     new_item = _read(item, dynamodb_json)
-    expressions.note_put(new_item, is_piped=item == "-")
     guard = _guard(expressions, condition)
     request = {"TableName": table, "Item": new_item, **_members(expressions, guard)}
     service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(new_item), _explaining_guard(guard):
-        old_item = _guarded(guard, expressions, lambda: _overwrite(service, "PutItem", request))
+        old_item = _overwrite(service, "PutItem", request)
     if old_item:
         removed = ", ".join(sorted(old_item.keys() - new_item.keys())) or "none"
         tell_terminal(f"Replaced an item of {table} {service.place(table)}. Removed attributes: {removed}.")
@@ -152,7 +148,7 @@ def update(
     }
     service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
-        found = _guarded(guard, expressions, lambda: _update(service, request))
+        found = _update(service, request)
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
 
 
@@ -175,7 +171,7 @@ def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, tar
     request = {"TableName": table, "Key": key_item, **_members(expressions, guard)}
     service = target.open(table)
     with expressions.explaining_errors(), _explaining_key(key_item), _explaining_guard(guard):
-        old_item = _guarded(guard, expressions, lambda: _overwrite(service, "DeleteItem", request))
+        old_item = _overwrite(service, "DeleteItem", request)
     outcome = "Deleted any item" if old_item is None else "Deleted the item" if old_item else "Found no item"
     tell_terminal(f"{outcome} {display_item(key_item)} of {table} {service.place(table)}.")
 
@@ -194,21 +190,6 @@ def _write(service: "Service", operation: str, request: dict[str, Any], *, repea
             raise
     without_hints = {name: value for name, value in request.items() if name != FOR_HINTS}
     return service.call(operation, without_hints, repeatable=repeatable)
-
-
-def _guarded(guard: "Condition | None", expressions: RequestExpressions, send: Callable[[], T]) -> T:
-    """Send a write, and once more if its guard has failed in a reading that only deserves a warning."""
-    from trinamo.cli.common.service import ServiceError
-
-    try:
-        return send()
-    except ServiceError as error:
-        warnings = guard.drop_other_types(expressions, error.item) if guard else []
-        if not warnings:
-            raise
-    for warning in dict.fromkeys(warnings):
-        warn(warning)
-    return send()
 
 
 def _update(service: "Service", request: dict[str, Any]) -> Item:
@@ -250,11 +231,11 @@ def _read(text: str, dynamodb_json: bool, *, may_be_plain: bool = False) -> Item
         given = sys.stdin.buffer.read() if text == "-" else text
         if may_be_plain:
             key = read_item(given, dynamodb_json=False)
-            if all(value.keys() <= {"S", "N", "B"} for value in key.values()):
-                return key
+            dynamodb_json &= not all(value.keys() <= {"S", "N", "B"} for value in key.values())
         found = read_item(given, dynamodb_json=dynamodb_json)
-        for warning in repeated_name_warnings(given):
-            warn(warning)
+        check_names(given)
+        if not dynamodb_json and text != "-":  # a pipe may have the exact output of a read
+            check_plain_item(load_plain(given))
         return found
     except ValueError as error:
         raise click.UsageError(f"{text[:40]!r} is not an item: {error}") from None
@@ -298,8 +279,7 @@ def _guard(expressions: RequestExpressions, condition: str | None) -> "Condition
 
 
 def _members(expressions: RequestExpressions, guard: "Condition | None") -> dict[str, Any]:
-    """Print the warnings about a write's expressions, and return its members for the condition and the placeholders."""
-    expressions.print_warnings()
+    """Return the members of a write for its condition and the placeholders."""
     return (guard.members() if guard else {}) | expressions.members()
 
 
