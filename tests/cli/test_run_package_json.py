@@ -86,10 +86,19 @@ def test_the_run_has_one_node_unless_a_flag_needs_three(tmp_path, flags):
 
 
 @pytest.mark.slow
-def test_invalid_json_gets_one_line_and_the_command_runs(tmp_path):
-    (tmp_path / "package.json").write_text('{\n"trinamo": {"nodes": 1 "init": "a.yaml"}}')
+def test_invalid_json_without_settings_gets_one_line_and_the_command_runs(tmp_path):
+    (tmp_path / "package.json").write_text('{\n"devDependencies": {"jest": "30" "trinamo": "1"}}')
     command = [Path(sys.executable).with_name("trinamo"), "run", "echo", "ran"]
     ended = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     [line] = (each for each in ended.stderr.splitlines() if "package.json" in each)
     assert line.startswith("trinamo: package.json is ignored, because it is not valid JSON: ")
     assert ("line 2" in line, ended.stdout) == (True, "ran\n")
+
+
+@pytest.mark.slow
+def test_invalid_json_with_settings_stops_the_run(tmp_path):
+    (tmp_path / "package.json").write_text('{\n"trinamo": {"nodes": 1 "init": "a.yaml"}}', encoding="utf-8")
+    command = [Path(sys.executable).with_name("trinamo"), "run", "echo", "ran"]
+    ended = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode, ended.stdout, ended.stderr.count("\n")) == (2, "", 1)
+    assert "line 2" in ended.stderr

@@ -4,6 +4,7 @@ The npm package passes the same settings to a server that it starts itself, so t
 """
 
 import json
+import re
 from pathlib import Path
 from typing import Any, Final
 
@@ -19,15 +20,17 @@ _DECIDE_NODES: Final = ("nodes", "replicas", "processes", "spread_leaders", "dat
 
 
 def report_unreadable(folder: Path) -> None:
-    """Say so if the folder's package.json cannot be read. The run continues, since its command may not need that file."""
+    """Say so if the folder's package.json cannot be read. Raises `click.UsageError` if the run would lose its settings."""
     path = folder / "package.json"
     try:
-        json.loads(path.read_bytes())
+        json.loads(content := path.read_bytes())
     except FileNotFoundError:
         pass
     except OSError as error:
         click.echo(f"trinamo: {path} is ignored, because it cannot be read: {error.strerror}", err=True)
     except (ValueError, RecursionError) as error:
+        if re.search(rb'"trinamo"\s*:\s*\{', content):
+            raise click.UsageError(f"{path} is not valid JSON, so correct it: {error}") from None
         click.echo(f"trinamo: {path} is ignored, because it is not valid JSON: {error}", err=True)
 
 
