@@ -60,7 +60,8 @@ def test_a_gsi_is_added_with_processes_and_the_printed_commands_change_the_key(s
         assert dev.call("Scan", {"TableName": "tab", "IndexName": "one"}, region=EU)["Items"] == [ITEM]
         removal, importing = (line for line in told.splitlines() if "AWS_ACCESS_KEY_ID" in line)
         shell(removal)
-    with start(changed, "--port", str(dev.port)) as (dev, told):
+    Path("tab.csv").write_text("pk,g\na,b\n")  # the exported item is newer than its seed
+    with start(changed, "--port", str(dev.port), "--init", "tab.csv") as (dev, told):
         with pytest.raises(subprocess.CalledProcessError):
             shell(removal)  # recalled by mistake; it must not replace the export with the new, empty table
         shell(importing)

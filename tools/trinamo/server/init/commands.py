@@ -65,7 +65,8 @@ class Commands:
         ]
 
     def to_import(self, table: str, region: str, file: str) -> str:
-        return self._in(region).trinamo("import", arguments=(table, file))
+        # The new table has its seeds by then, and the exported items are newer.
+        return self._in(region).trinamo("import", "--replace", arguments=(table, file))
 
     def _in(self, region: str) -> ServerCommands:
         return ServerCommands(self.url, region, self.account)
