@@ -98,4 +98,4 @@ def test_a_credentials_file_must_exist_and_be_text(tmp_path: Path) -> None:
     path.write_bytes(b"\0\0\0\xff")
     with pytest.raises(ValueError) as refusal:
         read_credentials(path)
-    assert str(refusal.value) == f"{path}: this is not text, but binary data"
+    assert str(refusal.value) == f"{path}: the byte 0xff in line 1 is not UTF-8: save the file as UTF-8"

@@ -104,7 +104,7 @@ def test_columns_without_a_type_are_strings() -> None:
         (b"a\n1\n", "b=N", "f has no column 'b'"),
         (b"a,b\n1,2\n3\n", "", "f:3: 1 cells, but 2 columns"),
         (b'a\n"1\n2"\n"x"y\n', "", "f:4: ',' expected after '\"'"),
-        (b"a\n\x81\n", "", "f: the byte 0x81 in line 2 is not windows-1252"),
+        (b"a\n\x81\n", "", "f: the byte 0x81 in line 2 is not UTF-8"),
         (b"a\nyes\n", "a=BOOL", "f:2: 'yes' in column a is not of type BOOL"),
         (b"a\n1\n", "a=NULL", "f:2: '1' in column a is not of type NULL"),
         (b"a\n$\n", "a=B", "f:2: '$' in column a is not of type B"),

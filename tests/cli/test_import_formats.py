@@ -63,7 +63,6 @@ SCAN = pretty({"Items": BOTH, "Count": 2})
 MODEL = {"DataModel": [{"TableName": "t", "TableData": [TEA], "TableFacets": [{"TableData": [MATE]}]}]}
 READ = {
     "bom.json": SCAN.encode("utf-8-sig"),
-    "powershell.json": SCAN.encode("utf-16"),
     "pages.json": pretty({"Count": 1, "Items": [TEA], "LastEvaluatedKey": TEA}, {"Items": [MATE]}, {"Items": []}),
     "slurped.json": pretty([{"Items": [TEA]}, {"Items": [MATE]}]),
     "blank.json": "\r\n\r\n" + pretty(BOTH),
@@ -74,19 +73,17 @@ READ = {
     "pipeline": "\n".join(json.dumps(item).replace('"S"', '"s"') for item in BOTH),
     "goods.ion": ION,
     "list.ion": '$ion_1_0 [{Item:{sku:"tea",origin:"Ceylon"}}, {Item:{sku:"maté",origin:"Paraná"}}]',
-    "goods.txt": ION.encode("utf-16"),
+    "goods.txt": ION.encode("utf-8-sig"),
     "semicolons.csv": CSV.replace(",", ";"),
     "bars.txt": CSV.replace(",", "|"),
     "declared.csv": "sep=:\r\n" + CSV.replace(",", ":"),
-    "unicode-text.txt": CSV.replace(",", "\t").encode("utf-16"),
+    "tabs.txt": CSV.replace(",", "\t").encode("utf-8-sig"),
     "mac.csv": CSV.replace("\r\n", "\r"),
     "empty.csv": ",,,\n\n,sku,origin,\n,tea,Ceylon,\n,,,\n \n,maté,Paraná\n,,,\n",
     "GOODS.CSV": CSV,
     "GOODS.CSV.GZ": gzip.compress(CSV.encode()),
     "packed.csv": gzip.compress(CSV.encode()),
     "unpacked.json.gz": SCAN,
-    "misnamed.csv": SCAN,
-    "misnamed.json": CSV,
 }  # fmt: skip
 
 
@@ -104,7 +101,6 @@ def test_the_format_of_stdin_is_known_by_its_content(text):
 
 
 WARNED = {
-    "excel.csv": (CSV.encode("cp1252"), "excel.csv is not UTF-8 and was read as Windows-1252"),
     "spaces.csv": ('sku, origin\ntea, "Ceylon"\nmaté, Paraná\n', "spaces.csv:1: removed the spaces"),
     "padded.csv": (CSV.replace("sku,origin", " sku,origin "), "padded.csv:1: removed the spaces"),
     "title.csv": ("Stock, in May\n\n" + CSV, "title.csv:1: skipped the text above the header in line 3"),
@@ -132,6 +128,11 @@ def test_what_is_skipped_or_guessed_is_told(name):
 
 DEEP = 5000
 REFUSED = {
+    "excel.csv": (CSV.encode("cp1252"), (), 'in line 3 is not UTF-8: save the file as UTF-8 ("CSV UTF-8" in Excel), or name'),
+    "powershell.json": (SCAN.encode("utf-16"), (), "in line 1 is not UTF-8: save the file as UTF-8, or name"),
+    "unmarked.csv": ("sku\ntea\n".encode("utf-16-le"), (), "the file is not UTF-8 text: name its encoding with --encoding"),
+    "misnamed.csv": (SCAN, (), "if the file is JSON, rename it or specify --format json"),
+    "misnamed.json": (CSV, (), "misnamed.json contains neither JSON lines"),
     "case.csv": ("SKU;origin\na;b\n", (), "case.csv:1: there is no column sku for the table's key; the columns are SKU, origin"),
     "colons.csv": ("sku:origin\na:b\n", (), "--delimiter"),
     "number.csv": ("sku,a,b\nx,1,\"1,5\"\n", ("--types", "a=N,b=N"), "number.csv:2: '1,5' in column b is not of type N"),
@@ -144,7 +145,7 @@ REFUSED = {
     "schema.json": ('{"TableName": "t", "KeySchema": [{"AttributeName": "sku"}]}', (), "declares a table"),
     "actions.json": ('[{"Put": {"TableName": "t"}}]', (), "`trinamo item transact` reads it"),
     "typed.json": (json.dumps(TEA), ("--plain",), "omit --plain to read DynamoDB JSON"),
-    "sheet.xlsx": (b"PK\x03\x04\x14\x00", (), "Excel workbook: unpack it, or save the sheet as CSV"),
+    "sheet.xlsx": (b"PK\x03\x04\x14\x00", (), "is an Excel workbook, which is not supported: convert the items to JSON or CSV"),
     "goods.yaml": ("- sku: tea\n", (), "is YAML, which is not supported"),
     "date.ion": ('{Item:{sku:"a",picked:2020-05-01T}}', (), "date.ion, item 1: this is not valid DynamoDB Ion: picked is a timestamp"),
     "open.ion": ("$ion_1_0 [", (), "open.ion, item 1: this is not valid DynamoDB Ion"),
@@ -242,6 +243,13 @@ def test_a_file_without_items_is_told():
     assert imported(write("f.csv", "sku,origin\n")) == ([], "trinamo: warning: f.csv has no items\n")
 
 
+@pytest.mark.parametrize(
+    ("text", "encoding"), [(CSV, "utf-8"), (CSV, "utf-16-le"), (SCAN, "utf-16-be")], ids=len
+)
+def test_a_named_encoding_may_have_a_byte_order_mark(text, encoding):
+    assert imported(write("f.txt", f"\ufeff{text}".encode(encoding)), "--encoding", encoding) == (BOTH, "")
+
+
 def test_an_encoding_can_be_named():
     items, stderr = imported(write("f.csv", "sku\n緑茶\n".encode("shift_jis")), "--encoding", "shift_jis")
     assert (items, stderr) == ([{"sku": {"S": "緑茶"}}], "")
@@ -314,7 +322,7 @@ def test_numbers_that_are_written_differently_are_the_same_key():
 def test_transact_reads_the_files_of_aws_and_of_windows():
     output_of("table", "create", "goods", "sku")
     actions = [{"Put": {"TableName": "goods", "Item": TEA}}]
-    output_of("item", "transact", write("a.json", ("\n" + pretty(actions)).encode("utf-16")))
+    output_of("item", "transact", write("a.json", ("\n" + pretty(actions)).encode("utf-8-sig")))
     whole = {"TransactItems": [{"Put": {"TableName": "goods", "Item": MATE}}]}
     output_of("item", "transact", write("b.json", pretty(whole)))
     assert stored() == BOTH

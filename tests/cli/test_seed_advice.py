@@ -143,10 +143,12 @@ def test_the_suggestion_for_a_directory_fits_all_its_files(cluster):
 
 def test_a_flag_that_dev_lacks_is_named_with_its_command(capsys):
     Path("pets.csv").write_bytes("pet,name\n1,'=Zoë\n".encode("cp1252"))
+    with pytest.raises(click.UsageError, match="`trinamo import --encoding`"):
+        items_of("--init", "pets.csv")
+    Path("pets.csv").write_text("pet,name\n1,'=Zoe\n")
     items_of("--init", "pets.csv")
     notes = capsys.readouterr().err
     assert "`trinamo import --escape-formulas`" in notes
-    assert "`trinamo import --encoding`" in notes
 
 
 @pytest.mark.parametrize("form", ["ITEM", "[ITEM]", '{"Item": ITEM}', '{"Items": [ITEM]}'])

@@ -1,6 +1,6 @@
 """The one reader of text, and the encoding of the output."""
 
-import gzip
+import io
 import os
 import subprocess
 
@@ -8,49 +8,42 @@ import pytest
 
 from cli.calls import output_of
 from dynamodb.support.server import command
-from trinamo.base.text import NotText, TextDecoder, decode_text, printable
+from trinamo.base.text import NotText, decode_text, printable
+from trinamo.formats.errors import InvalidFile
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.csv_files import Dialect
+from trinamo.item_files.sources import read_file
 
 TEXT = "city,price\r\nMálaga,5 €\r\n"
 
 
-def in_pieces(data, size):
-    decoder = TextDecoder()
-    pieces = [decoder.decode(data[at : at + size]) for at in range(0, len(data), size)]
-    return "".join(pieces) + decoder.decode(b"", final=True)
-
-
-@pytest.mark.parametrize(
-    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252"]
-)
-@pytest.mark.parametrize("text", [TEXT, "a,b\n" * 3000 + TEXT * 400, "name\ncafé", "\n{}"], ids=len)
-def test_text_is_the_same_in_every_encoding_and_in_pieces(encoding, text):
-    data = text.encode(encoding)
-    assert decode_text(data) == in_pieces(data, 333) == text
-
-
-def test_utf16_without_a_mark_is_known_in_other_scripts():
-    text = "名前,都市\n上田,東京\n"
-    assert decode_text(text.encode("utf-16-le")) == decode_text(text.encode("utf-16-be")) == text
-
-
-@pytest.mark.parametrize("text", ["", "id\r\n\0\r\n", "größe\na\0b\n"])
-def test_utf8_may_be_empty_or_have_nul_in_a_value(text):
-    assert decode_text(text.encode()) == text
-
-
-def test_damaged_utf8_is_refused_and_not_garbled():
-    with pytest.raises(NotText, match="the byte 0xfc in line 3 is not utf-8"):
-        decode_text(TEXT.encode() + "Zürich".encode("cp1252"))
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+@pytest.mark.parametrize("text", [TEXT, "", "größe\na\0b\n"])
+def test_text_is_utf8_with_an_optional_mark(encoding, text):
+    assert decode_text(text.encode(encoding)) == text
 
 
 @pytest.mark.parametrize(
     ("data", "cause"),
-    [(b"PK\x03\x04\x14\0", "Excel"), (gzip.compress(b"a"), "gzip"), (bytes(range(256)), "binary data")],
-    ids=["zip", "gzip", "bytes"],
+    [
+        (TEXT.encode("utf-8-sig") + "Zürich".encode("cp1252"), "0xfc in line 3"),
+        ("city\rКиев".encode("cp1251"), "0xca in line 2"),
+        (TEXT.encode("utf-16"), "0xff in line 1"),
+    ],
 )
-def test_binary_data_is_named(data, cause):
-    with pytest.raises(NotText, match=cause):
+def test_another_encoding_is_refused_with_its_line(data, cause):
+    with pytest.raises(NotText, match=f"the byte {cause} is not UTF-8: save the file as UTF-8"):
         decode_text(data)
+
+
+@pytest.mark.parametrize("name", ["a.csv", "a.jsonl"])
+def test_a_late_wrong_byte_in_a_file_of_items_is_named_with_its_line(name):
+    line = "city\r\n" if name == "a.csv" else '{"city": {"S": "Łódź"}}\r\n'
+    data = (line + line.replace("city\r", "Łódź\r") * 9000).encode() + line.replace("y", "ý").encode("cp1250")
+    with pytest.raises(
+        InvalidFile, match=f"{name}: the byte .* in line 9002 is not UTF-8: save .*--encoding"
+    ):
+        list(read_file(io.BytesIO(data), name, None, Dialect(), ReadOptions("cities")))
 
 
 def test_control_characters_are_escaped():

@@ -17,7 +17,7 @@ import orjson
 from trinamo.formats.compression import READ_ERRORS, decompressed
 from trinamo.formats.errors import InvalidFile, MissingExtra
 from trinamo.formats.ion import read_structs
-from trinamo.formats.streams import joined, peek, pieces_of
+from trinamo.formats.streams import joined, pieces_of
 from trinamo.model.values.items import Item
 
 RECORD_SIZE_MAX: Final = 4 << 20  # the JSON of the largest item is shorter
@@ -154,30 +154,22 @@ def _csv_records(file: IO[bytes], format_: InputFormat) -> Iterator[Record | Non
             yield BadRecord(f"The header has two columns named {lost[0]!r}") if lost else {"Item": item}
 
 
-def _csv_lines(file: IO[bytes]) -> Iterator[bytes]:
-    """Yield the lines without a byte order mark. A line may end with CR alone, as Excel for Mac saves it."""
-    head, file = peek(file)
-    if head.startswith(codecs.BOM_UTF8):
-        file.read(len(codecs.BOM_UTF8))
-    text = io.TextIOWrapper(file, "latin-1", newline="")  # this encoding keeps all bytes
-    return (line.encode("latin-1") for line in iter(partial(text.readline, RECORD_SIZE_MAX), ""))
-
-
 def _csv_rows(file: IO[bytes], delimiter: str) -> Iterator[list[str] | None]:
     """Yield the rows of RFC 4180, and None for lines that end none. Python's reader would accept a quote within a bare cell."""
     between = re.escape(delimiter)
     cell = re.compile(rf'(?:"((?>[^"]++|"")*+)"|([^"{between}]*+))({between}|\Z)')
-    lines: list[bytes] = []
+    lines: list[str] = []
     quotes = size = 0
-    for line in _csv_lines(file):
+    decoded = io.TextIOWrapper(file, "utf-8-sig", newline="")
+    for line in iter(partial(decoded.readline, RECORD_SIZE_MAX), ""):
         lines.append(line)
-        quotes, size = quotes + line.count(b'"'), size + len(line)
+        quotes, size = quotes + line.count('"'), size + len(line)
         if size >= RECORD_SIZE_MAX:
             raise InvalidFile(f"A row has more than {RECORD_SIZE_MAX >> 20} MB")
         if quotes % 2:
             yield None
             continue
-        text = b"".join(lines).decode().removesuffix("\n").removesuffix("\r")
+        text = "".join(lines).removesuffix("\n").removesuffix("\r")
         yield _quoted_cells(text, cell) if quotes else text.split(delimiter) if text else None
         lines, quotes, size = [], 0, 0
     if lines:

@@ -14,7 +14,7 @@ import attrs
 
 from trinamo.base.text import printable
 from trinamo.formats.errors import FileError, InvalidFile
-from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined
+from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined, pieces_of
 from trinamo.item_files.changes import Change, ReadOptions, listed, put
 from trinamo.item_files.csv_cells import (
     cell_of,
@@ -25,7 +25,7 @@ from trinamo.item_files.csv_cells import (
 )
 from trinamo.item_files.csv_header import LINES_MAX, Header, find_header
 from trinamo.item_files.csv_types import ColumnTypes, unescaped
-from trinamo.item_files.files import decoded
+from trinamo.item_files.files import BYTE_ORDER_MARK, not_text
 from trinamo.item_files.values import TYPES, AttributeValue, Item
 
 _CELL_MAX: Final = 16 * 1024 * 1024  # an item has at most 400 KB; base64 and escapes make it longer
@@ -55,7 +55,7 @@ def read_types(text: str) -> dict[str, str]:
 
 def read_header(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions) -> Header:
     """Return only the header of a CSV file. Raises `InvalidFile`."""
-    return _header_in(_head(_lines(decoded(file, name, options), name)), name, dialect, options)
+    return _header_in(_head(_lines(file, name, options)), name, dialect, options)
 
 
 def _header_in(head: list[str], name: str, dialect: Dialect, options: ReadOptions) -> Header:
@@ -69,7 +69,7 @@ def read_csv(
     file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions, seen: list[ColumnTypes] | None = None
 ) -> Iterator[Change]:
     """Yield the changes in a CSV file, and add the types that fit its columns to `seen`. Raises `InvalidFile`."""
-    lines = _lines(decoded(file, name, options), name)
+    lines = _lines(file, name, options)
     head = _head(lines)
     header = _header_in(head, name, dialect, options)
     columns = _Columns(header, name, dialect, options)
@@ -103,16 +103,20 @@ def read_csv(
         seen.append(columns.types)
 
 
-def _lines(pieces: Iterator[str], name: str) -> Iterator[str]:
-    """Yield the lines of a text. Raises `InvalidFile` for one that is too long."""
-    text = io.TextIOWrapper(joined(map(str.encode, pieces)), "utf-8", newline="")
+def _lines(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[str]:
+    """Yield the lines of a file. Raises `InvalidFile`."""
+    # The wrapper closes what it gets, which must not be stdin.
+    text = io.TextIOWrapper(joined(pieces_of(file)), options.encoding or "utf-8", newline="")
     for number in itertools.count(1):
-        line = text.readline(LINE_SIZE_MAX + 1)
+        try:
+            line = text.readline(LINE_SIZE_MAX + 1)
+        except UnicodeError as error:
+            raise not_text(error, name, number, 'UTF-8 ("CSV UTF-8" in Excel)', options) from None
         if len(line) > LINE_SIZE_MAX:
             raise InvalidFile(f"{name}:{number}: more than {LINE_SIZE_MAX >> 20} MB in one line")
         if not line:
             return
-        yield line
+        yield line if number > 1 else line.removeprefix(BYTE_ORDER_MARK)
 
 
 def _head(lines: Iterator[str]) -> list[str]:

@@ -69,7 +69,13 @@ def find_header(
     if widest is None:
         raise InvalidFile(f"{name} has no header")
     missing = next(each for each in options.key if each not in widest.names)
-    advice = f"; specify the separator with {options.flag('--delimiter')}" if len(widest.names) == 1 else ""
+    advice = ""
+    if "\0" in "".join(widest.names):
+        advice = f"; the file is not UTF-8 text: name its encoding with {options.flag('--encoding')}"
+    elif widest.names[0].startswith(("{", "[")):
+        advice = f"; if the file is JSON, rename it or specify {options.flag('--format json')}"
+    elif len(widest.names) == 1:
+        advice = f"; specify the separator with {options.flag('--delimiter')}"
     raise InvalidFile(
         f"{name}:{widest.first_line}: there is no column {missing} for the table's key;"
         f" the columns are {listed(filter(None, widest.names))}{advice}"

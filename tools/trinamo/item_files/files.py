@@ -1,22 +1,25 @@
-"""Opening files of items: compressed or not, in any encoding, with progress, and complete or not at all."""
+"""Opening files of items: compressed or not, with progress, and complete or not at all."""
 
+import codecs
 import io
-import itertools
 import os
 import stat
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, Final
 
-from trinamo.base.text import WINDOWS_1252, NotText, TextDecoder
+from trinamo.base.text import wrong_byte
 from trinamo.formats import compression
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.streams import peek, pieces_of
 from trinamo.item_files.changes import ReadOptions
 
 Advance = Callable[[int], None]
+
+BYTE_ORDER_MARK: Final = "\ufeff"
+"""Readers remove it from the text, because a codec that `--encoding` names may keep it."""
 
 
 class _ProgressFile(io.FileIO):
@@ -56,19 +59,22 @@ def decompressed(file: IO[bytes]) -> IO[bytes]:
 
 def decoded(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[str]:
     """Yield the text of a file, piece by piece. Raises `InvalidFile`."""
-    decoder = TextDecoder(options.encoding)
+    line = 1
     try:
-        for piece in itertools.chain(pieces_of(file), [b""]):
-            if text := decoder.decode(piece, final=not piece):
-                yield text
-    except NotText as error:
-        advice = "" if decoder.encoding is None else f", or specify {options.flag('--encoding')}"
-        raise InvalidFile(f"{name}: {error}{advice}") from None
-    if options.encoding is None and decoder.encoding == WINDOWS_1252:
-        options.warn(
-            f"{name} is not UTF-8 and was read as Windows-1252;"
-            f" use {options.flag('--encoding')} to choose another encoding"
-        )
+        for at, text in enumerate(codecs.iterdecode(pieces_of(file), options.encoding or "utf-8")):
+            yield text if at else text.removeprefix(BYTE_ORDER_MARK)
+            line += text.count("\n")
+    except UnicodeError as error:
+        raise not_text(error, name, line, "UTF-8", options) from None
+
+
+def not_text(error: UnicodeError, name: str, line: int, form: str, options: ReadOptions) -> InvalidFile:
+    """Return the error for bytes that begin in `line`. `form` is what to choose when the file is saved again."""
+    encoding = options.encoding or "UTF-8"
+    cause = wrong_byte(error, encoding, line) if isinstance(error, UnicodeDecodeError) else error
+    is_import = options.table is not None  # `item transact` has no such flag
+    other = f", or name its encoding with {options.flag('--encoding')}" if is_import else ""
+    return InvalidFile(f"{name}: {cause}: save the file as {form}{other}")
 
 
 @contextmanager

@@ -6,14 +6,13 @@ from functools import cache
 from pathlib import Path
 from typing import IO, Final
 
-from trinamo.base.text import NotText, TextDecoder
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.ion_binary import BINARY_ION
-from trinamo.formats.streams import PIECE_SIZE, peek
+from trinamo.formats.streams import peek
 from trinamo.item_files.changes import Change, ReadOptions, WrongOptions, choose_table, listed
 from trinamo.item_files.csv_files import Dialect, read_csv
 from trinamo.item_files.csv_types import ColumnTypes
-from trinamo.item_files.files import Advance, reading
+from trinamo.item_files.files import BYTE_ORDER_MARK, Advance, reading
 from trinamo.item_files.ion_files import read_ion
 from trinamo.item_files.json_files import read_json
 from trinamo.item_files.s3_export import MANIFESTS, DataFile, export_files, find_export, own_files
@@ -26,6 +25,7 @@ _JSON: Final = re.compile(r'\{\s*["}]|\[\s*(\{|\[|\]\s*\Z)')
 _UNREAD: Final = {
     ".yaml": "YAML", ".yml": "YAML", ".xml": "XML", ".html": "HTML", ".sql": "SQL",
     ".js": "JavaScript", ".ts": "TypeScript", ".py": "Python",
+    ".xlsx": "an Excel workbook", ".xls": "an Excel workbook", ".parquet": "Parquet", ".zip": "a zip archive",
 }  # fmt: skip
 _OF_MACOS: Final = ("._", ".DS_Store")
 _SCHEMA: Final = "schema.json"  # of dynamodump, beside the folder `data`
@@ -81,10 +81,11 @@ def read_file(
     options: ReadOptions,
     seen: list[ColumnTypes] | None = None,
 ) -> Iterator[Change]:
-    """Return the changes in a file of the format `kind`, or of the format that it looks like. Raises `FileError`."""
-    if kind is None:
-        head, file = peek(file)
-        kind = _format_of(head, name, options)
+    """Return the changes in a file of the format `kind`, or else of its extension or content. Raises `FileError`."""
+    head, file = peek(file)
+    if head.startswith(b"version https://git-lfs"):
+        raise InvalidFile(f"{name} only points to a file in Git LFS: fetch the file with `git lfs pull`")
+    kind = kind or ENDINGS.get(ending_of(name)) or _format_of(head, name, options)
     check_options(kind, dialect, plain=options.plain)
     if kind == "csv":
         return read_csv(file, name, dialect, options, seen)
@@ -92,26 +93,20 @@ def read_file(
 
 
 def _format_of(head: bytes, name: str, options: ReadOptions) -> str:
-    ending = ending_of(name)
-    named = ENDINGS.get(ending)
     if head.startswith(BINARY_ION):
         return "ion"
-    try:
-        text = TextDecoder(options.encoding).decode(head, final=len(head) < PIECE_SIZE).lstrip()
-    except NotText:
-        return named or ("json" if options.plain else "csv")  # the reader will say what is wrong
+    text = head.decode(options.encoding or "utf-8", "replace").removeprefix(BYTE_ORDER_MARK).lstrip()
     if _ION.match(text):
         return "ion"
     if _JSON.match(text):
-        return "ion" if named == "ion" else "json"
+        return "json"
     if options.key and set(options.key) <= set(re.split(r'[\s",;|]+', text.partition("\n")[0])):
         return "json" if options.plain else "csv"
-    what = "XML or HTML" if text.lower().startswith(("<?xml", "<!doctype", "<html")) else _UNREAD.get(ending)
+    is_markup = text.lower().startswith(("<?xml", "<!doctype", "<html"))
+    what = "XML or HTML" if is_markup else _UNREAD.get(ending_of(name))
     if what is not None:
         raise InvalidFile(f"{name} is {what}, which is not supported: convert the items to JSON or CSV")
-    if text.startswith("version https://git-lfs"):
-        raise InvalidFile(f"{name} only points to a file in Git LFS: fetch the file with `git lfs pull`")
-    return named or ("json" if text[:1] in ("", "{", "[", "/") or options.plain else "csv")
+    return "json" if text[:1] in ("", "{", "[", "/") or options.plain else "csv"
 
 
 def find_data(path: Path, options: ReadOptions) -> list[DataFile]:
