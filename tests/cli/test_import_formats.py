@@ -396,10 +396,10 @@ def test_a_stream_event_is_called_one():
 
 
 def test_objects_beside_the_items_of_a_page_are_named():
-    page = {"Items": [TEA], "Count": 1, "LastEvaluatedKey": TEA, "Archived": {"maté": MATE}}
+    page = {"Items": [TEA], "LastEvaluatedKey": TEA, "Next": {"sku": TEA["sku"]}, "Filter": plain(MATE)}
     items, warnings = imported(write("page.json", pretty(page)))
     assert items == [TEA]
-    assert warnings.endswith("page.json:1: only arrays of objects are read as items; skipped Archived\n")
+    assert warnings.endswith("page.json:1: only arrays of objects are read as items; skipped Next, Filter\n")
 
 
 @pytest.mark.slow

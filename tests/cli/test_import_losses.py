@@ -15,6 +15,7 @@ from cli.test_import_formats import puts, stored, write
 from dynamodb.support import clients
 from dynamodb.support.server import command, wait_until
 from trinamo.cli.common.service import Service, ServiceError
+from trinamo.formats.streams import PIECE_SIZE
 from trinamo.item_files.changes import ReadOptions, put
 from trinamo.item_files.checked_changes import checked_changes
 
@@ -154,11 +155,29 @@ def test_an_invalid_key_of_an_index_is_found_before_the_first_write(cluster, val
     assert stored("stock") == []
 
 
-def test_an_item_beside_the_one_of_a_record_is_refused():
-    assert "new.json:1: Spare contains an item that would not be read" in refusal(
-        [{"Item": NEW[0], "Spare": NEW[1]}]
-    )
+@pytest.mark.parametrize(
+    "file",
+    [
+        {"Item": NEW[0], "Spare": TEA},
+        {"Items": [NEW[0]], "Spare": {"tea": TEA}},
+        {"Items": [NEW[0]], "Spare": [TEA]},
+        {"rows": [NEW[0]], "Spare": TEA},
+    ],
+    ids=["record", "map in a page", "array in a page", "array"],
+)
+def test_an_item_beside_those_that_are_read_is_refused(file):
+    assert "Spare contains an item that would not be read" in refusal([file])
+
+
+def test_other_data_beside_an_item_is_named():
     assert "skipped Origin" in import_json([{"Item": NEW[0], "Origin": {"system": "shop"}}])[1]
+
+
+@pytest.mark.parametrize("size", [1, PIECE_SIZE * 3], ids=["small", "read member by member"])
+def test_objects_that_have_run_together_are_refused(size):
+    first = json.dumps(NEW[0] | {"text": {"S": "x" * size}})
+    assert "an object repeats sku" in refusal(f"[{first[:-1]}, {json.dumps(NEW[1])[1:]}]")
+    assert output_of("import", "goods", write("same.json", f"{first[:-1]}, {json.dumps(NEW[0])[1:]}"))
 
 
 @pytest.mark.slow

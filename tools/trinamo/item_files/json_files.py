@@ -22,8 +22,8 @@ from trinamo.formats.lines import LINE_FORMATS
 from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE
 from trinamo.item_files.changes import Change, ReadOptions, choose_table, listed
 from trinamo.item_files.files import decoded
-from trinamo.item_files.json_records import change_of, has_key, other_data
-from trinamo.item_files.json_stream import JsonStream, TooLarge
+from trinamo.item_files.json_records import change_of, check_skipped, has_key, other_data
+from trinamo.item_files.json_stream import JsonStream, TooLarge, repeated_names
 from trinamo.item_files.values import Item, printable_json, to_plain_json
 
 _PLAIN_ITEM_SIZE_MAX: Final = 4 << 20
@@ -50,11 +50,7 @@ _Record = tuple[_Table | None, Any, str]
 
 def read_json(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[Change]:
     """Yield the changes in a JSON file. Raises `FileError`."""
-
-    def warn(problem: str) -> None:
-        options.warn(f"{problem}; only the last value was read")
-
-    walk = _Walk(JsonStream(decoded(file, name, options), name, warn), options)
+    walk = _Walk(JsonStream(decoded(file, name, options), name), options)
     try:
         for value, where in _of_one_table(walk, options):
             yield change_of(value, where, options)
@@ -75,7 +71,7 @@ def _of_one_table(walk: "_Walk", options: ReadOptions) -> Iterator[tuple[Any, st
                     table.is_guessed = False
                 pickle.dump((walk.tables[table], value, where), spool)
                 waiting += 1
-        names = [table.name for table in walk.tables]
+        tables, names = list(walk.tables), [table.name for table in walk.tables]
         if unnamed and (others := [each for each in names if each != options.table]):
             options.warn(f"{name}: skipped {listed(others)}")
         if all(table.is_guessed for table in walk.tables):
@@ -90,6 +86,8 @@ def _of_one_table(walk: "_Walk", options: ReadOptions) -> Iterator[tuple[Any, st
             number, value, where = pickle.load(spool)
             if names[number] == chosen:
                 yield value, where
+            elif unnamed and tables[number].is_guessed:
+                check_skipped(value, names[number], where, options)
 
 
 class _Walk:
@@ -168,13 +166,17 @@ class _Walk:
                 yield from self._value(self._table(name, is_guessed=True), "")
             else:
                 begin = stream.offset
-                rest[name] = stream.value(room)
+                value = stream.value(room)
+                if rest.setdefault(name, value) != value:
+                    raise repeated_names([name], where)
                 room -= stream.offset - begin + len(name)
                 if room < 0:
                     raise InvalidFile(f"{where}: more than {LINE_SIZE_MAX >> 20} MB in one JSON value")
         if not (known or guessed):
             yield None, rest, where
             return
+        for name in other_data(rest):
+            check_skipped(rest[name], name, where, self._options)
         if skipped := other_data(rest) if known else list(rest):
             self._options.warn(
                 f"{where}: only arrays of objects are read as items; skipped {listed(skipped)}"

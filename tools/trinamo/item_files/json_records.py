@@ -50,13 +50,20 @@ def check_skipped(value: Any, name: str, where: str, options: ReadOptions) -> No
     """Raise `InvalidFile` if a member that is not read contains an item. Anything else only describes the items."""
     waiting = [value]
     for each in waiting:
-        if isinstance(each, dict) and has_key(each, options):
+        if isinstance(each, dict) and _is_item(each, options):
             raise InvalidFile(
                 f"{where}: {listed([name])} contains an item that would not be read:"
                 " move it to the other items, or remove it"
             )
         if isinstance(each, dict | list):
             waiting += each.values() if isinstance(each, dict) else each
+
+
+def _is_item(value: dict[str, Any], options: ReadOptions) -> bool:
+    """An object with nothing but keys is the cursor of a page."""
+    if not has_key(value, options) or value.keys() <= {*options.key, *options.key_types}:
+        return False
+    return options.plain or isinstance(value[options.key[0]], dict)
 
 
 def change_of(value: Any, where: str, options: ReadOptions) -> Change:

@@ -5,7 +5,7 @@ Python's parser reads the values. This module only steps through the arrays and 
 
 import json
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from trinamo.formats.errors import InvalidFile
@@ -27,17 +27,18 @@ class TooLarge(Exception):
     """A value is longer than the caller's limit. Nothing was consumed."""
 
 
+def repeated_names(names: Iterable[str], where: str) -> InvalidFile:
+    """Return the error for an object that has different values for one name."""
+    return InvalidFile(
+        f"{where}: an object repeats {listed(names)}: keep one value, or separate two objects with `}}, {{`"
+    )
+
+
 class JsonStream:
-    """A position in a JSON text. Numbers are `Digits`. All methods raise `InvalidFile`.
+    """A position in a JSON text. Numbers are `Digits`. All methods raise `InvalidFile`."""
 
-    `warn` is told of each value that was consumed, and in which an object repeats a name.
-    """
-
-    def __init__(
-        self, pieces: Iterator[str], name: str, warn: Callable[[str], None] = lambda message: None
-    ) -> None:
+    def __init__(self, pieces: Iterator[str], name: str) -> None:
         self.name = name
-        self._warn = warn
         self._repeated: dict[str, None] = {}  # in the value that `look` returned
         self._decoder = json.JSONDecoder(
             parse_int=Digits,
@@ -108,7 +109,7 @@ class JsonStream:
     def skip(self, length: int) -> None:
         """Consume the value that `look` returned."""
         if self._repeated:
-            self._warn(f"{self.where()}: an object repeats {listed(self._repeated)}")
+            raise repeated_names(self._repeated, self.where())
         self._at += length
 
     def value(self, size_max: int = LINE_SIZE_MAX) -> Any:
