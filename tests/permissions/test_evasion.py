@@ -309,7 +309,7 @@ def test_a_deeply_nested_member_is_no_failure_of_the_server(cluster):
     ):
         text = json.dumps(document).replace('"DEEP"', deep)
         assert caller.code("PutResourcePolicy", {"ResourceArn": ARN + "docs", "Policy": text})
-        with pytest.raises(ValueError, match="must be a string"):
+        with pytest.raises(ValueError, match="nested only 200 levels"):
             read_principal({"policy": text}, "0" * 12)
 
 
