@@ -249,10 +249,10 @@ def test_one_note_names_what_a_resource_loses_at_the_line_of_the_first(tmp_path)
               KeySchema: [{AttributeName: isbn, KeyType: HASH}]
               ImportSourceSpecification: !If [Never, {InputFormat: CSV}, !Ref AWS::NoValue]
               SSESpecification: !If [Never, {Unused: 1}, {SSEEnabled: false, Colour: red}]
-            Index: [{IndexName: unknown-here}]
+            Shelves: [{Name: unknown-here}]
     """
     assert Project(tmp_path, {"t.yaml": text}).read().notes == [
-        "t.yaml:14: this has no effect here; Index, SSESpecification.Colour of table books are left out"
+        "t.yaml:14: this has no effect here; Shelves, SSESpecification.Colour of table books are left out"
     ]
 
 
@@ -330,7 +330,7 @@ def test_each_file_of_a_directory_is_read_or_named_unless_it_is_about_something_
     ]
 
 
-def test_a_repeated_key_is_named_if_a_table_or_a_part_of_one_is_lost(tmp_path):
+def test_a_repeated_key_is_an_error_if_a_table_or_a_part_of_one_is_lost(tmp_path):
     text = """
         Description: Bücherei für Köln, Düsseldorf und München
         Resources:
@@ -343,14 +343,13 @@ def test_a_repeated_key_is_named_if_a_table_or_a_part_of_one_is_lost(tmp_path):
     """
     files = {"t.yaml": text, "s.yml": "service: s\nresources: ${file(t.yaml)}"}
     for path in files:
-        assert Project(tmp_path, files).read(path).notes == [
-            "t.yaml:4: Books is repeated in line 6; this one is left out",
-            "t.yaml:8: Tags is repeated in line 9; this one is left out",
-        ]
+        assert Project(tmp_path, files).refusal(path).startswith("t.yaml:4: Books is repeated in line 6;")
+    text = text.replace("Books: {Type", "Maps: {Type")
+    assert Project(tmp_path, {"t.yaml": text}).refusal().startswith("t.yaml:8: Tags is repeated in line 9;")
 
 
 @pytest.mark.slow
-def test_a_repeated_argument_of_a_table_is_named(tmp_path):
+def test_a_repeated_argument_of_a_table_is_an_error(tmp_path):
     text = """
         resource "aws_sqs_queue" "jobs" {
           name = "one"
@@ -367,10 +366,13 @@ def test_a_repeated_argument_of_a_table_is_named(tmp_path):
           KEYS
         }
     """
-    assert Project(tmp_path, {"main.tf": text}).read().notes == [
-        "main.tf:7: name is repeated in line 8; this one is left out",
-        "main.tf:11: enabled is repeated in line 12; this one is left out",
-    ]
+    assert Project(tmp_path, {"main.tf": text}).refusal().startswith("main.tf:7: name is repeated in line 8")
+    text = text.replace('name = "maps"', "")
+    assert (
+        Project(tmp_path, {"main.tf": text})
+        .refusal()
+        .startswith("main.tf:11: enabled is repeated in line 12")
+    )
 
 
 REQUEST = '{"TableName": "maps",\n"TableName": "books", KEYS}'
@@ -389,9 +391,9 @@ TF_JSON = """{"resource": {"aws_sqs_queue": {"jobs": {"name": "one", "name": "tw
     ],
     ids=["request", "tables", "terraform"],
 )
-def test_a_repeated_key_of_a_table_in_json_is_named(name, text, note, tmp_path):
+def test_a_repeated_key_of_a_table_in_json_is_an_error(name, text, note, tmp_path):
     for path in (name, "."):
-        assert Project(tmp_path, {name: text}).read(path).notes == [f"{name}:{note}; this one is left out"]
+        assert Project(tmp_path, {name: text}).refusal(path).startswith(f"{name}:{note};")
 
 
 @pytest.mark.parametrize("other", ["db", "db/loans.json"])

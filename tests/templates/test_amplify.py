@@ -57,11 +57,11 @@ def test_the_error_for_a_schema_alone_names_the_command(tmp_path, path):
     assert "run `amplify api gql-compile`" in error
 
 
-def test_a_broken_api_does_not_stop_the_storage(tmp_path):
+def test_a_broken_api_stops_the_start(tmp_path):
     broken = {f"{API}/build/cloudformation-template.json": '{"Resources": '}
-    initial = Project(tmp_path, GEN_1 | STORAGE | broken).read("amplify")
-    assert [each.name for each in initial.tables] == ["shelves"]
-    assert "build/cloudformation-template.json" in initial.notes[0]
+    assert "build/cloudformation-template.json:1: this is not JSON" in Project(
+        tmp_path, GEN_1 | STORAGE | broken
+    ).refusal("amplify")
 
 
 MODEL = {

@@ -51,8 +51,9 @@ def test_a_gsi_that_is_described_without_throughput_gets_that_of_its_table(tmp_p
     ]
 
 
-def test_properties_beside_properties_are_called_misplaced(tmp_path):
-    table = resource("books") | {"StreamSpecification": {"StreamViewType": "KEYS_ONLY"}, "Colour": "red"}
+def test_sam_ignores_properties_beside_properties(tmp_path):
+    table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "books"}}
+    table |= {"StreamSpecification": {"StreamViewType": "KEYS_ONLY"}, "Colour": "red"}
     notes = Project(tmp_path, {"a.json": {"Resources": {"Books": table}}}).read().notes
     assert [note.partition(": ")[2] for note in notes] == [
         "this is not indented under Properties; StreamSpecification of table books is left out",

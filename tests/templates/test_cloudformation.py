@@ -250,14 +250,14 @@ def test_a_refused_setting_that_a_table_can_do_without_is_left_out_with_the_reas
     books = resource(
         "books",
         DeletionProtectionEnabled=True,
-        OnDemandThroughput={"MaxReadRequestUnits": "many"},
+        ResourcePolicy={"PolicyDocument": {"Statement": [{"Effect": "Allow", "Principal": {"AWS": "Role"}}]}},
         PointInTimeRecoverySpecification={"RecoveryPeriodInDays": 7},
     )
     initial = Project(tmp_path, {"t.json": {"Resources": {"Books": books}}}).read()
     assert initial.tables[0].creation == {"TableName": "books", **KEYED, "DeletionProtectionEnabled": True}
     assert initial.tables[0].updates == []
     [note] = initial.notes
-    assert note.endswith("OnDemandThroughput of table books is left out")
+    assert note.endswith("ResourcePolicy of table books is left out")
 
 
 @pytest.mark.parametrize(("first", "second"), [("y", "y"), ("y", "n"), ("n", "y"), ("n", "n")])

@@ -211,15 +211,20 @@ def test_a_nested_stack_does_not_see_a_parameter_that_its_parent_keeps(tmp_path)
     assert project.names("bare.json", Stage="test") == ["books-test"]
 
 
-def test_the_parts_of_a_resource_of_serverless_are_merged_and_an_extension_is_named(tmp_path):
+def test_the_parts_of_a_resource_of_serverless_are_merged_and_an_extension_applies(tmp_path):
     parts = [
         {"Resources": {"Books": resource("books")}},
         {"Resources": {"Books": {"Properties": {"TableName": "${self:service}-books"}}}},
-        {"extensions": {"Books": {"Properties": {"TableClass": "STANDARD"}}, "ApiLogGroup": {}}},
+        {
+            "extensions": {
+                "Books": {"Properties": {"TableClass": "STANDARD_INFREQUENT_ACCESS"}},
+                "ApiLogGroup": {},
+            }
+        },
     ]
     initial = Project(tmp_path, {"s.json": {"service": "shop", "resources": parts}}).read()
     assert [table.name for table in initial.tables] == ["shop-books"]
-    assert [note.partition(" ")[2] for note in initial.notes] == ["the extension of Books is left out"]
+    assert (initial.tables[0].creation["TableClass"], initial.notes) == ("STANDARD_INFREQUENT_ACCESS", [])
 
 
 def test_the_stack_tags_of_serverless_are_named(tmp_path):

@@ -144,7 +144,7 @@ def test_an_awscc_table_that_cannot_be_created_does_not_stop_the_others(tmp_path
     assert any(each.endswith("awscc_dynamodb_table.books is left out") for each in initial.notes)
 
 
-def test_a_second_declaration_replaces_an_awscc_table(tmp_path):
+def test_a_second_declaration_of_an_awscc_table_is_an_error(tmp_path):
     project = Project(tmp_path, {"main.tf": CLOUD_CONTROL, "books.json": {"TableName": "books", **KEYED}})
-    initial = read_initial([project.main, tmp_path / "books.json"], Given({"AWS::Region": "us-east-1"}))
-    assert [each.creation for each in initial.tables] == [{"TableName": "books", **KEYED}]
+    with pytest.raises(ValueError, match="table books is already in"):
+        read_initial([project.main, tmp_path / "books.json"], Given({"AWS::Region": "us-east-1"}))

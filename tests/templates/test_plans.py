@@ -41,7 +41,6 @@ def left_out(directory, tree):
         ({"tags": LATER}, {"tags": {"key": True}}, "tags.key"),
         ({"tags": {}}, {"tags": True}, "tags"),  # timestamp() has no references
         ({"read_capacity": LATER}, {}, "read_capacity"),
-        ({}, {"ttl": [{"attribute_name": True}]}, "ttl.attribute_name"),  # a dynamic block
         (
             {"replica": [{}, {"kms_key_arn": LATER}]},
             {"replica": [{"kms_key_arn": True}]},
@@ -51,6 +50,11 @@ def left_out(directory, tree):
 )
 def test_an_argument_that_is_not_known_yet_gets_a_note(tmp_path, expressions, unknown, name):
     assert left_out(tmp_path, plan(expressions, unknown)) == [f"{name} of table books is left out"]
+
+
+def test_a_ttl_that_is_not_known_yet_is_an_error(tmp_path):
+    with pytest.raises(ValueError, match=r"ttl\.attribute_name of table books is not known .* directory"):
+        left_out(tmp_path, plan({}, {"ttl": [{"attribute_name": True}]}))
 
 
 @pytest.mark.parametrize(

@@ -144,9 +144,8 @@ async def test_a_provisioned_table_scales_its_writes_everywhere_and_its_reads_by
 
 
 async def test_what_aws_would_refuse_is_left_out_with_a_line(running, capsys, autojump_clock):
-    await running.load(template(US, "moon-1", EU, BillingMode="PROVISIONED"), ITEMS)
-    capacity, region = capsys.readouterr().err.splitlines()[-2:]
-    assert "the capacity of table books, which is on demand here, is left out" in capacity
+    await running.load(template(US, "moon-1", EU), ITEMS)
+    region = capsys.readouterr().err.splitlines()[-1]
     assert "Region moon-1 is not supported" in region
     assert region.endswith("table books gets no replica in moon-1")
     assert await replicas(running, US) == [EU]

@@ -53,7 +53,6 @@ def test_indexes_in_another_file_belong_to_their_table_in_each_of_its_regions(pa
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
-        ("aws_dynamodb_table.books.name", '"maps"', "no such table is declared in us-east-1"),
         (
             'attribute_type = "S"',
             'attribute_type = "B"',
@@ -62,7 +61,12 @@ def test_indexes_in_another_file_belong_to_their_table_in_each_of_its_regions(pa
         ("KEYS_ONLY", "SOME", "projectionType"),
     ],
 )
-def test_an_index_that_cannot_be_added_is_named_with_the_cause(old, new, reason, tmp_path):
+def test_an_index_that_cannot_be_added_is_an_error(old, new, reason, tmp_path):
+    assert reason in Project(tmp_path, {"main.tf": BOOKS + INDEXES.replace(old, new)}).refusal()
+
+
+def test_an_index_of_an_undeclared_table_is_named(tmp_path):
+    old, new, reason = "aws_dynamodb_table.books.name", '"maps"', "no such table is declared in us-east-1"
     initial = Project(tmp_path, {"main.tf": BOOKS + INDEXES.replace(old, new)}).read()
     assert indexes_of(initial.tables[0]) == {}
     assert reason in initial.notes[0]

@@ -232,7 +232,12 @@ def shortened(names: Sequence[str]) -> str:
     return ", ".join(names[:_NAMES_SHOWN_MAX]) + (f" and {more:,} more" if more > 0 else "")
 
 
+def holders_in(path: Path) -> list[str]:
+    """Return the names of the objects around a member, without functions and `Properties`."""
+    return [
+        each for each in path[:-1] if isinstance(each, str) and not each.startswith(("Fn::", "Properties"))
+    ]
+
+
 def _dotted(path: Path) -> str:
-    *outer, name = path
-    steps = (each for each in outer if isinstance(each, str) and not each.startswith(("Fn::", "Properties")))
-    return ".".join([*steps, str(name)])
+    return ".".join([*holders_in(path), str(path[-1])])

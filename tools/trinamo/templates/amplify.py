@@ -6,7 +6,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import shortened
 from trinamo.templates.documents import read_source
 from trinamo.templates.reading import Reading, Request, members
@@ -92,7 +91,6 @@ def _text(path: Path) -> str:
 def parameters_of(reading: Reading, template: Path) -> Request:
     """Return the values beside a template. Amplify replaces the objects among them when it deploys."""
     if template.stem.endswith(_TEMPLATE) and (path := template.with_name("parameters.json")).is_file():
-        with reading.optional("this file", *Setting):
-            source, tree = reading.include(path)
-            return {name: each for name, each in members(tree, source).items() if not isinstance(each, dict)}
+        source, tree = reading.include(path)
+        return {name: each for name, each in members(tree, source).items() if not isinstance(each, dict)}
     return {}

@@ -6,6 +6,7 @@ from typing import Any, Final
 from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import omission, unwatched
+from trinamo.templates.misspellings import OF_API
 from trinamo.templates.reading import DeclaredAddition, DeclaredItems, Reading, Request, members
 from trinamo.templates.settings import RECOVERY, REPLICAS, TIME_TO_LIVE, settings_of
 
@@ -102,7 +103,9 @@ def read_table(reading: Reading, source: Source, tree: Any) -> None:
     table = _unwrapped(tree)
     region = region_of_arn(table.get("TableArn"))
     if table is not tree or table.keys() & _ONLY_DESCRIBED:
-        with reading.accounted(tree, source, f"table {table['TableName']}", _STATUS) as described:
+        with reading.accounted(
+            tree, source, f"table {table['TableName']}", _STATUS, vocabulary=OF_API
+        ) as described:
             wrapper = next((name for name in _DESCRIPTIONS if tree.get(name) is table), None)
             table = unwatched(request_like(described[wrapper] if wrapper else described))
         _supply_throughput(reading, source, table)

@@ -11,7 +11,6 @@ from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.formats import TERRAGRUNT, read_file
 from trinamo.templates.reading import Reading, members
-from trinamo.templates.survey import UNREADABLE, cause_of
 from trinamo.templates.terraform.files import configuration_paths, is_configuration
 from trinamo.templates.unread_files import unread_files
 
@@ -29,10 +28,8 @@ def parts_of(directory: Path) -> list[Part]:
         return [(directory, partial(_read_dump, directory=directory))]
     if cdk.is_assembly(directory):
         return [(stack.path, partial(_read_stack, stack=stack)) for stack in cdk.stacks_of(directory)]
-    templates, apis = amplify.templates_in(directory), amplify.apis_in(directory)
-    if templates or apis:
-        storage: list[Part] = [(path, partial(read_file, path=path)) for path in templates]
-        return [*storage, *((path, partial(_read_api, path=path)) for path in apis)]
+    if templates := [*amplify.templates_in(directory), *amplify.apis_in(directory)]:
+        return [(path, partial(read_file, path=path)) for path in templates]
     assembly = amplify.assembly_of(directory)
     entries = sorted(each for each in directory.iterdir() if not (assembly and each.name in _OF_TYPESCRIPT))
     paths = [path for path in entries if path.suffix.lower() in _SUFFIXES and path.is_file()]
@@ -87,15 +84,6 @@ def _read_dump(reading: Reading, directory: Path) -> None:
                 table.request["TableName"],
                 members(parse(source), source).get("Items"),
             )
-
-
-def _read_api(reading: Reading, path: Path) -> None:
-    """The storage of an Amplify project can do without its API, as it did in earlier releases."""
-    try:
-        read_file(reading, path)
-    except UNREADABLE as error:
-        raise UnknownFormat(cause_of(error, path)) from None
-    reading.found.fallbacks += [table.source for table in reading.found.tables]
 
 
 def _read_stack(reading: Reading, stack: cdk.CdkStack) -> None:

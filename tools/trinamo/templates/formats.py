@@ -10,7 +10,7 @@ from trinamo.templates import amplify, api_files, terraform, workbench
 from trinamo.templates.cloudformation import Template, read_stack
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import Reading, Request
-from trinamo.templates.repeated_keys import repeated_keys
+from trinamo.templates.repeated_keys import check_repeated_keys
 from trinamo.templates.serverless import read_service
 from trinamo.templates.terraform.files import is_hcl
 from trinamo.templates.terraform.states import is_state, read_state
@@ -68,7 +68,7 @@ def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
     before = len(reading.found.items)
     read_tree(reading, source, tree, region)
     if not reading.is_survey:
-        reading.found.notes += repeated_keys(source, has_items=len(reading.found.items) > before)
+        check_repeated_keys(source, has_items=len(reading.found.items) > before)
 
 
 def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = None) -> None:

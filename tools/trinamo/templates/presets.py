@@ -18,7 +18,7 @@ from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, parse_json, read_source
 from trinamo.templates.formats import read_tree
 from trinamo.templates.reading import Reading, Request
-from trinamo.templates.repeated_keys import repeated_keys
+from trinamo.templates.repeated_keys import check_repeated_keys
 
 EVALUATION_MAX_S: Final = 120  # some load the Serverless Framework, or synthesize a CDK app
 
@@ -47,7 +47,7 @@ def read_preset(reading: Reading, path: Path) -> None:
                     f"{place}: AWS would reject table {table['TableName']}, so {', and '.join(fixes)}"
                 )
     read_tree(reading, source, tree)
-    reading.found.notes += repeated_keys(source, has_items=bool(reading.found.items))
+    check_repeated_keys(source, has_items=bool(reading.found.items))
 
 
 def _evaluate(path: Path, environment: Mapping[str, str]) -> Any:

@@ -1,11 +1,11 @@
-"""Names the keys that a file repeats in or around a table or items. The parsers keep the last one, and readers never see the others."""
+"""Refuses the keys that a file repeats in or around a table or items. The parsers keep the last one, and readers never see the others."""
 
 import json
 import re
-from collections.abc import Iterator
 from typing import Any, Final
 
 from trinamo.server.init.source import Source
+from trinamo.templates.misspellings import Misdeclared
 
 _CHARACTERS_MAX: Final = 1 << 20  # CloudFormation's limit. Larger files are dumps, which programs write
 _TYPE: Final = re.compile(r"AWS::(DynamoDB::|Serverless::SimpleTable)")
@@ -16,11 +16,8 @@ _REPEATABLE: Final = ("<<", "//")  # YAML's merges, and comments in Terraform's 
 _REMEDY: Final = "only one value can be loaded, so merge them or remove one"
 
 
-def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
-    """Yield a note for each value that is lost, if it is a part of a table or contains one.
-
-    In a file that `has_items`, each lost value raises `ValueError`.
-    """
+def check_repeated_keys(source: Source, *, has_items: bool = False) -> None:
+    """Raise `Misdeclared` if a value is lost that is a part of a table or contains one, or if the file `has_items`."""
     if not has_items and (len(source.text) > _CHARACTERS_MAX or not _TABLE.search(source.text)):
         return
     if (in_json := _repeated_in_json(source.text)) == []:
@@ -32,7 +29,7 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
         waiting: list[tuple[Any, bool]] = [(yaml.compose(text, yaml.CSafeLoader), has_items)]
     except yaml.YAMLError:
         if has_items and in_json:  # YAML lacks the escapes of surrogate pairs
-            raise ValueError(f"{source.name}: an object repeats {in_json[0]}; {_REMEDY}") from None
+            raise Misdeclared(f"{source.name}: an object repeats {in_json[0]}; {_REMEDY}") from None
         return  # JavaScript, or JSON with comments
     seen: set[int] = set()  # aliases share their nodes
     for node, in_table in waiting:
@@ -58,15 +55,8 @@ def repeated_keys(source: Source, *, has_items: bool = False) -> Iterator[str]:
             elif is_of_table or _TABLE.search(text, value.start_mark.index, value.end_mark.index):
                 lost = Source(source.name, line=key.start_mark.line + 1)
                 later_line = last[key.value].start_mark.line + 1
-                if not has_items:
-                    yield repetition(key.value, lost, later_line)
-                elif _text_of(value, text) != _text_of(kept[key.value], text):
-                    raise ValueError(f"{lost}: {key.value} is repeated in line {later_line}; {_REMEDY}")
-
-
-def repetition(key: str, lost: Source, later_line: int) -> str:
-    """Return the note for a value that a later one replaces."""
-    return f"{lost}: {key} is repeated in line {later_line}; this one is left out"
+                if _text_of(value, text) != _text_of(kept[key.value], text):
+                    raise Misdeclared(f"{lost}: {key.value} is repeated in line {later_line}; {_REMEDY}")
 
 
 def _text_of(node: Any, text: str) -> str:

@@ -14,6 +14,7 @@ from trinamo.server.init.source import Source
 from trinamo.server.init.tables import LATEST_STREAM
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Path, unknown_members
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import DeclaredTrigger, FindFunction, Reading, Request, text_of
 
 TIME_TO_LIVE: Final = "TimeToLiveSpecification"
@@ -70,6 +71,8 @@ _DISPENSABLE: Final = (
     "TableClass",
     "WarmThroughput",
 )
+_WITH_ARNS: Final = ("ResourcePolicy", "SSESpecification")
+"""These may be valid on AWS and invalid here, where a logical ID stands for an ARN."""
 _NUMBER: Final = re.compile(r".*(Units|PerSecond|InDays|InSeconds|Attempts)|BatchSize|Dimensions|.*Factor")
 _BOOLEAN: Final = re.compile(r".*Enabled|BisectBatchOnFunctionError")
 _TRUTH: Final = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
@@ -139,7 +142,7 @@ def _is_off(member: str, setting: Any) -> bool:
 
 
 def without_refused(reading: Reading, source: Source, request: Request) -> Request:
-    """Return a request without the settings that CreateTable would refuse, and that a table can do without."""
+    """Return a request without the `_WITH_ARNS` that CreateTable would refuse. Raises `Misdeclared` for other settings."""
     optional = [name for name in _DISPENSABLE if name in request]
     needed = {name: value for name, value in request.items() if name not in optional}
     if not optional or reading.is_survey or refusal(needed) is not None:
@@ -150,21 +153,12 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
             error = _policy_refusal(canonical_document(request[name]))
         if error is None:
             needed[name] = request[name]
+        elif name not in _WITH_ARNS and request[name] not in ("", {}):
+            raise Misdeclared(f"{source}: correct {name} of table {request['TableName']}: {error}")
         else:
             reading.note(f"{source}: {error}; {name} of table {request['TableName']} is left out")
             reading.mark_unknown(*settings_of(name))
     return needed
-
-
-def add_table_if_valid(reading: Reading, source: Source, request: Request, region: str | None) -> None:
-    """Add a table of a kind that earlier releases left out. Projects that started without it must still start.
-
-    Raises `ValueError` if CreateTable would reject it.
-    """
-    if not reading.is_survey and (error := refusal(request)) is not None:
-        raise ValueError(f"{source}: {error}")
-    reading.add_table(source, request, region)
-    reading.found.fallbacks.append(source)
 
 
 def refusal(request: Request) -> ApiError | None:

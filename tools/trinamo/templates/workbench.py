@@ -7,6 +7,7 @@ from trinamo.server.init.source import Source
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Watched, unwatched
 from trinamo.templates.api_files import add_items
+from trinamo.templates.misspellings import OF_WORKBENCH, Misdeclared
 from trinamo.templates.reading import Reading, Request, members
 from trinamo.templates.scaling import add_target_tracking
 from trinamo.templates.settings import key_schema, typed
@@ -31,7 +32,9 @@ def read_modelled_table(reading: Reading, source: Source, written: Request) -> N
     for name in ("TableName", "KeyAttributes"):
         if not members(written, source).get(name):
             raise ValueError(f"{source}: this table has no {name}")
-    with reading.accounted(written, source, f"table {written['TableName']}", _IRRELEVANT) as table:
+    with reading.accounted(
+        written, source, f"table {written['TableName']}", _IRRELEVANT, vocabulary=OF_WORKBENCH
+    ) as table:
         _read_table(reading, source, table)
 
 
@@ -52,7 +55,7 @@ def _read_table(reading: Reading, source: Source, table: Watched) -> None:
     of_table = units(table, "")
     request = {
         "TableName": name,
-        "KeySchema": _keys(reading, source, table, types),
+        "KeySchema": _keys(source, table, types),
         **(of_table or {"BillingMode": "PAY_PER_REQUEST"}),
     }
     for index in table.get("GlobalSecondaryIndexes") or ():
@@ -60,7 +63,7 @@ def _read_table(reading: Reading, source: Source, table: Watched) -> None:
         request.setdefault("GlobalSecondaryIndexes", []).append(
             {
                 "IndexName": index["IndexName"],
-                "KeySchema": _keys(reading, source, index, types),
+                "KeySchema": _keys(source, index, types),
                 "Projection": projection or {"ProjectionType": "ALL"},
                 **(of_table and (units(index, index["IndexName"]) or of_table)),
             }
@@ -87,7 +90,7 @@ def _read_scaling(
                 add_target_tracking(reading, source, region, (*target, kind), limits, tracking)
 
 
-def _keys(reading: Reading, source: Source, keyed: Mapping[str, Any], types: dict[str, str]) -> list[Request]:
+def _keys(source: Source, keyed: Mapping[str, Any], types: dict[str, str]) -> list[Request]:
     """Return the KeySchema of a table or index, and add the types of its attributes to `types`."""
 
     def names(key: Any) -> list[str]:
@@ -97,8 +100,8 @@ def _keys(reading: Reading, source: Source, keyed: Mapping[str, Any], types: dic
         for each in attributes:
             name, code = each["AttributeName"], each["AttributeType"]
             if types.setdefault(name, code) != code:
-                reading.note(
-                    f"{source}: the attribute {name} has the type {types[name]}; its type {code} in an index is left out"
+                raise Misdeclared(
+                    f"{source}: the attribute {name} has the types {types[name]} and {code}: give it one type in all keys"
                 )
         return [each["AttributeName"] for each in attributes]
 

@@ -4,7 +4,7 @@ Of its sibling packages it may import none.
 """
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
@@ -27,21 +27,19 @@ from trinamo.templates.cloudformation.template import (
     AMPLIFY_TABLE,
     GLOBAL_TABLE,
     OF_EVERY_RESOURCE,
+    SIMPLE_TABLE,
     STACKS,
     TABLES,
     Node,
     Template,
 )
-from trinamo.templates.reading import Reading
+from trinamo.templates.misspellings import OF_CLOUDFORMATION, OF_SIMPLE_TABLE, Misdeclared
 from trinamo.templates.settings import (
     TRIGGER_SETTINGS,
-    add_table_if_valid,
     add_trigger,
     function_name,
-    settings_of,
     table_of_stream,
 )
-from trinamo.templates.survey import UNREADABLE
 
 __all__ = ["Node", "Template", "read_stack", "table_request", "variables_of"]
 
@@ -63,6 +61,7 @@ _SECTIONS: Final = (
 _PROPERTY: Final = re.compile(
     r"TableName|BillingMode|KeySchema|PrimaryKey|AttributeDefinitions|Tags|.+(Indexes|Throughput|Specification)"
 )
+_SHAPE: Final = frozenset(OF_CLOUDFORMATION.unmistakable)
 _OF_ENCRYPTION: Final = ("SSEType", "KMSMasterKeyId")  # while it is off
 _OF_AMPLIFY: Final = ("ServiceToken", "AllowDestructive*", "ReplaceTableUpon*", "IsImported")
 
@@ -72,6 +71,7 @@ def read_stack(template: Template) -> None:
     reading = template.reading
     reading.found.stacks.append(template)
     template.note_secrets()
+    _check_indentation(template.root, _SHAPE.intersection(template.tree))
     reading.found.environments.append(lambda: _environment(template.root["Globals"], "Function"))
     for logical_id, member in template.resources.items():
         found: list[tuple[Node, Any]] = []
@@ -96,6 +96,8 @@ def read_stack(template: Template) -> None:
 
 def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     template, reading = resource.template, resource.template.reading
+    if logical_id in _SHAPE and kind == "None":
+        _check_indentation(template.root["Resources"], [logical_id])
     if resource.value is not None and not isinstance(resource.value, Mapping):
         raise ValueError(f"{resource.source}: a resource must be an object")
     if kind in FUNCTIONS:
@@ -104,8 +106,7 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
         )
     if kind in TABLES:
         is_included = template.resource is not None or resource.source.name != template.source.name
-        is_optional = is_included or kind == AMPLIFY_TABLE
-        with reading.part() if is_optional else nullcontext(), reading.table(logical_id, f"{logical_id}.Arn"):
+        with reading.part() if is_included else nullcontext(), reading.table(logical_id, f"{logical_id}.Arn"):
             _read_table(logical_id, kind, resource)
     elif kind in STACKS:
         with reading.part():
@@ -151,29 +152,34 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
         return
     name = template.table_name(logical_id)
     misplaced = [each for each in map(str, resource.value) if _PROPERTY.fullmatch(each)]
-    if misplaced:
+    if kind != SIMPLE_TABLE:
+        _check_indentation(resource, misplaced)
+    elif misplaced:  # SAM ignores them too
         places = [(resource.source.at(each), (each,)) for each in misplaced]
         template.reading.note(omission(places, f"table {name}", "this is not indented under Properties"))
-    irrelevant = *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION, *_OF_AMPLIFY, *misplaced
-    with template.reading.about(name), resource.accounted(f"table {name}", *irrelevant) as watched:
-        template.reading.mark_unknown(*settings_of(*misplaced, *_extended(template, logical_id)))
+    irrelevant = *OF_EVERY_RESOURCE, *_OF_ENCRYPTION, *_OF_AMPLIFY, *misplaced
+    vocabulary = OF_SIMPLE_TABLE if kind == SIMPLE_TABLE else OF_CLOUDFORMATION
+    with (
+        template.reading.about(name),
+        resource.accounted(f"table {name}", *irrelevant, vocabulary=vocabulary) as watched,
+    ):
+        watched["Properties"]["TableName"]  # counts as used in this place only
         if kind == GLOBAL_TABLE:
             read_global_table(name, watched)
         else:
             request = table_request(name, kind, watched["Properties"])
-            add = add_table_if_valid if kind == AMPLIFY_TABLE else Reading.add_table
-            add(template.reading, resource.source, request, template.region)
+            template.reading.add_table(resource.source, request, template.region)
     if kind == AMPLIFY_TABLE:  # Amplify updates it, without CloudFormation's limits
         return
     deployed = StackResource(name not in template.reading.invented_names.values(), kind == GLOBAL_TABLE)
     template.reading.found.stack_resources.append((resource.source, deployed))
 
 
-def _extended(template: Template, logical_id: str) -> list[str]:
-    """Return the properties that an extension of the Serverless Framework replaces. Extensions are left out."""
-    with suppress(*UNREADABLE):
-        return [name for name, _ in template.root["extensions"][logical_id]["Properties"].entries()]
-    return []
+def _check_indentation(holder: Node, misplaced: Iterable[str]) -> None:
+    for name in () if holder.template.reading.is_survey else sorted(misplaced):
+        raise Misdeclared(
+            f"{holder.source.at(name)}: {name} is misplaced: indent it under the table's Properties"
+        )
 
 
 def _read_nested(logical_id: str, resource: Node) -> None:

@@ -17,6 +17,7 @@ from trinamo.templates.cloudformation.tables import (
     completed,
 )
 from trinamo.templates.cloudformation.template import Node
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import DeclaredReplica, Request, members
 from trinamo.templates.scaling import TRACKING, add_target_tracking, typed_scaling
 from trinamo.templates.settings import INSIGHTS, REPLICAS, typed
@@ -74,7 +75,7 @@ def read_global_table(name: str, resource: Node) -> None:
     with reading.optional(f"MultiRegionConsistency of table {name}", *REPLICAS):
         mode = properties["MultiRegionConsistency"].evaluate()
         if mode not in (None, "EVENTUAL", "STRONG"):
-            raise ValueError(
+            raise Misdeclared(
                 f"{properties['MultiRegionConsistency'].source}: this must be EVENTUAL or STRONG"
             )
         witnesses = [each["Region"].text() for each in properties["GlobalTableWitnesses"].elements()]
@@ -123,10 +124,10 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
             settings[""][each] = replica[each].evaluate() or properties[each].evaluate()
         for index in replica[_INDEXES].evaluate() or ():
             if str(index.get("IndexName")) not in settings:
-                reading.note(
-                    f"{replica[_INDEXES].source}: table {name} has no index {index.get('IndexName')}; its settings are left out"
+                raise Misdeclared(
+                    f"{replica[_INDEXES].source}: table {name} has no index {index.get('IndexName')}: correct or remove it"
                 )
-            settings.get(str(index.get("IndexName")), {}).update(index)
+            settings[str(index.get("IndexName"))].update(index)
         holders = _holders(request)
         found = {}
         for index, written in settings.items():
@@ -156,7 +157,11 @@ def _capacity(settings: Mapping[str, Any], mode: str, replica: Node) -> tuple[Re
         first = scaling.get("SeedCapacity") or scaling.get("MinCapacity")
         units[f"{kind}CapacityUnits"] = found = typed(given.get(f"{kind}CapacityUnits") or first, "Units")
         if type(found) is not int or found < 1:
-            raise ValueError(f"{source}: {kind}ProvisionedThroughputSettings with a capacity are missing")
+            error = ValueError if replica.value is None else Misdeclared  # an unknown replica may have them
+            raise error(
+                f"{source}: {kind}ProvisionedThroughputSettings with a capacity are missing: add them, or set "
+                "BillingMode to PAY_PER_REQUEST"
+            )
         if scaling:
             scaled[kind] = scaling
     return {"ProvisionedThroughput": units}, scaled

@@ -13,6 +13,11 @@ def property_name(name: object) -> str:
     return _ABBREVIATION.sub(lambda found: found[0].upper(), joined)
 
 
+def argument_name(name: str) -> str:
+    """Return awscc's spelling of a name."""
+    return re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
+
+
 def respelled(value: Any) -> Any:
     """Return properties with CloudFormation's names, at every depth."""
     if isinstance(value, list):

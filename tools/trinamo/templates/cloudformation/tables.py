@@ -6,7 +6,8 @@ from typing import Any, Final
 import orjson
 
 from trinamo.server.init.unknown import Setting
-from trinamo.templates.cloudformation.template import SIMPLE_TABLE, Node
+from trinamo.templates.cloudformation.template import SIMPLE_TABLE, TABLE, Node
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import Request
 from trinamo.templates.settings import (
     INSIGHTS,
@@ -62,6 +63,10 @@ def common_request(name: str, properties: Node) -> Request:
     if view is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
         add_stream_settings(request, properties["StreamSpecification"])
+    elif typed(properties["StreamSpecification"]["StreamEnabled"].evaluate(), "Enabled"):
+        raise Misdeclared(
+            f"{properties['StreamSpecification'].source}: this stream has no StreamViewType: add one"
+        )
     if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
         _convert_old_key(request, keys)
     add_optional(request, properties)
@@ -147,8 +152,15 @@ def _add_simple_key(request: Request, properties: Node) -> None:
     """Complete SAM's table, which has a partition key only."""
     key = properties["PrimaryKey"]
     name, kind = key["Name"].evaluate() or "id", key["Type"].evaluate() or "String"
-    request["AttributeDefinitions"] = [{"AttributeName": name, "AttributeType": kind[:1]}]
-    request["KeySchema"] = key_schema([name], [])
+    implied = {
+        "KeySchema": key_schema([name], []),
+        "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind[:1]}],
+    }
+    for member, value in implied.items():
+        if request.setdefault(member, value) != value:
+            raise Misdeclared(
+                f"{properties[member].source}: a SimpleTable has no {member}: write PrimaryKey, or use the type {TABLE}"
+            )
     if "ProvisionedThroughput" not in request:
         request["BillingMode"] = "PAY_PER_REQUEST"
     if "SSESpecification" not in request:

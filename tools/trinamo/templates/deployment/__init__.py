@@ -93,7 +93,7 @@ class _Surveyor:
         holders: list[tuple[Path, Holder]] = []
         for path, reading in readings.items():
             with self._skipping(path):
-                apply_additions(reading.found, [])
+                apply_additions(reading.found, [], is_survey=True)
                 tables += [self._table(path, each) for each in reading.found.tables]
                 holders += [(path, each) for stack in reading.found.stacks for each in holders_of(stack)]
                 holders += [(path, each) for find in reading.found.holders for each in find()]

@@ -9,6 +9,7 @@ from typing import Final
 
 from trinamo.server.init.source import Source
 from trinamo.server.init.unknown import Setting
+from trinamo.templates.misspellings import OF_TERRAFORM_INDEX
 from trinamo.templates.reading import DeclaredAddition, Reading, Request, table_arn
 from trinamo.templates.settings import INSIGHTS, checked_policy, read_tags, typed
 from trinamo.templates.terraform.resources import (
@@ -41,7 +42,9 @@ def read_addition(
 ) -> None:
     """Read a resource of one of the kinds `ADDITIONS`. A `quiet` one may be for a table that is not read. Raises `ValueError`."""
     what, read = ADDITIONS[kind]
-    with reading.accounted(written, source, "", _IRRELEVANT) as arguments:
+    with reading.accounted(
+        written, source, "", _IRRELEVANT, vocabulary=OF_TERRAFORM_INDEX if kind == INDEX else None
+    ) as arguments:
         try:
             table, change = read(reading, source, region, arguments)
         except KeyError as error:
@@ -80,10 +83,7 @@ def _index(reading: Reading, source: Source, region: str | None, arguments: Argu
                     f"the attribute {name} has the type {defined[name]} in the table, not {code}"
                 )
 
-    table = _table_named(needed(arguments, "table_name"))
-    with reading.about(table):  # `change` may fail
-        reading.mark_unknown(Setting.GSI, name=str(index["IndexName"]), only_adds=True)
-    return table, change
+    return _table_named(needed(arguments, "table_name")), change
 
 
 def _policy(
@@ -144,9 +144,10 @@ def _holder(request: Request, arn: re.Match[str]) -> Request:
     return request["StreamSpecification"] if arn[3] else request
 
 
+INDEX: Final = "aws_dynamodb_global_secondary_index"
 RESOURCE_POLICY: Final = "aws_dynamodb_resource_policy"
 ADDITIONS: Final = {
-    "aws_dynamodb_global_secondary_index": ("index", _index),
+    INDEX: ("index", _index),
     RESOURCE_POLICY: ("resource policy", _policy),
     "aws_dynamodb_tag": ("tag", _tag),
     "aws_dynamodb_contributor_insights": ("Contributor Insights setting", _insights),

@@ -3,19 +3,21 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+import attrs
 import orjson
 
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation import Node, Template, table_request
-from trinamo.templates.cloudformation.spelling import property_name
+from trinamo.templates.cloudformation.spelling import argument_name, property_name
 from trinamo.templates.cloudformation.template import TABLE
+from trinamo.templates.misspellings import OF_CLOUDFORMATION
 from trinamo.templates.reading import Reading
-from trinamo.templates.settings import add_table_if_valid
 from trinamo.templates.terraform.resources import OF_EVERY_RESOURCE, Arguments
 from trinamo.templates.terraform.values import known, text
 
 CC_TABLE: Final = "awscc_dynamodb_table"
 
+_VOCABULARY: Final = attrs.evolve(OF_CLOUDFORMATION, spell=argument_name)
 _IRRELEVANT: Final = tuple(
     map(property_name, (*OF_EVERY_RESOURCE, "stream_arn", "table_name", "sse_type", "kms_master_key_id"))
 )
@@ -60,9 +62,11 @@ def table_name(arguments: Arguments, label: str) -> str:
 def read_table(
     reading: Reading, source: Source, arguments: Arguments, label: str, region: str | None
 ) -> None:
-    """Add a table, or a note that says why it is left out."""
-    with reading.optional(f"{CC_TABLE}.{label}"):
-        name = table_name(arguments, label)
-        node = Node(Template(reading, source, {}, region), _Properties(arguments, source), source)
-        with reading.about(name), node.accounted(f"table {name}", *_IRRELEVANT) as properties:
-            add_table_if_valid(reading, source, table_request(name, TABLE, properties), region)
+    """Read a table. Raises `ValueError`."""
+    name = table_name(arguments, label)
+    node = Node(Template(reading, source, {}, region), _Properties(arguments, source), source)
+    with (
+        reading.about(name),
+        node.accounted(f"table {name}", *_IRRELEVANT, vocabulary=_VOCABULARY) as properties,
+    ):
+        reading.add_table(source, table_request(name, TABLE, properties), region)

@@ -10,7 +10,7 @@ import attrs
 from trinamo.server.init.source import Source
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.reading import Reading, members
-from trinamo.templates.repeated_keys import repeated_keys
+from trinamo.templates.repeated_keys import check_repeated_keys
 from trinamo.templates.terraform.syntax import (
     Block,
     Expression,
@@ -90,7 +90,8 @@ def read_configuration(reading: Reading, path: Path) -> Block:
     reading.spend_file(source)
     if path.suffix.lower() == ".json":
         tree = dict(members(parse(source), source))
-        reading.found.notes += () if reading.is_survey else repeated_keys(source)
+        if not reading.is_survey:
+            check_repeated_keys(source)
         return blocks_of_json(source, tree)
     return parse_blocks(reading, source)
 

@@ -4,11 +4,14 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any, Final
 
+from trinamo.server.init.source import Unbounded, Unresolved
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Path
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import Reading
 from trinamo.templates.settings import REPLICAS, table_in
 from trinamo.templates.survey import UNREADABLE
+from trinamo.templates.terraform.values import MissingVariable
 
 OF_RESOURCE: Final[dict[str, tuple[Setting, ...]]] = {
     "aws_dynamodb_global_secondary_index": (Setting.GSI,),
@@ -65,6 +68,19 @@ def optional_resource(reading: Reading, what: str, kind: str, arguments: Mapping
             with reading.about(table_of(reading, arguments)):
                 reading.mark_unknown(*OF_RESOURCE[kind], only_adds=True)
             raise
+
+
+@contextmanager
+def required(reading: Reading, what: str, *, if_known: bool = False) -> Iterator[None]:
+    """Surround what a table cannot do without. With `if_known`, a value that only a deployment has is just a note."""
+    with reading.optional(what):
+        try:
+            yield
+        except ValueError as error:
+            is_unknown = isinstance(error, Unresolved) and not isinstance(error, MissingVariable)
+            if isinstance(error, Unbounded) or (if_known and is_unknown):
+                raise
+            raise Misdeclared(str(error)) from None
 
 
 def mark_argument(reading: Reading, kind: str, path: Path, *, only_adds: bool = False) -> None:

@@ -11,6 +11,7 @@ from trinamo.permissions.unknown_names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.api_files import add_items
+from trinamo.templates.misspellings import OF_TERRAFORM, OF_TERRAFORM_MODULE
 from trinamo.templates.reading import DeclaredFunction, Reading, Request, members
 from trinamo.templates.settings import (
     NO_TAG,
@@ -80,7 +81,13 @@ def accounted_table(
     reading: Reading, source: Source, table: Arguments, *, of_module: bool = False
 ) -> AbstractContextManager[Arguments]:
     """Return the arguments of a table to read, as `Reading.accounted` does."""
-    return reading.accounted(table, source, "", _IRRELEVANT_TO_TABLES + _INPUTS_OF_MODULE * of_module)
+    return reading.accounted(
+        table,
+        source,
+        "",
+        _IRRELEVANT_TO_TABLES + _INPUTS_OF_MODULE * of_module,
+        vocabulary=OF_TERRAFORM_MODULE if of_module else OF_TERRAFORM,
+    )
 
 
 def table_request(reading: Reading, source: Source, table: Arguments, default_tags: Arguments) -> Request:

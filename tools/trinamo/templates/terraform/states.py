@@ -2,17 +2,19 @@
 
 from collections.abc import Iterator, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from trinamo.server.init.source import Source
 from trinamo.templates.accounting import omission
 from trinamo.templates.api_files import region_of_arn
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import Declaration, Reading, Request
 from trinamo.templates.terraform import cloud_control
-from trinamo.templates.terraform.additions import ADDITIONS, read_addition
+from trinamo.templates.terraform.additions import ADDITIONS, INDEX, read_addition
 from trinamo.templates.terraform.left_out import (
     mark_argument,
     optional_resource,
+    required,
     table_of,
 )
 from trinamo.templates.terraform.plans import Plan
@@ -30,6 +32,8 @@ from trinamo.templates.terraform.resources import (
 )
 from trinamo.templates.terraform.roles import FUNCTION, KINDS, Resource, Roles
 from trinamo.templates.terraform.scaling import SCALING, read_scaling
+
+_OF_SHAPE: Final = ("range_key", "non_key_attributes", "local_secondary_index", "stream_enabled", "ttl")
 
 
 def is_state(tree: Request) -> bool:
@@ -73,7 +77,8 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             named = values.get("region") or region_of_arn(arn) or region_of(resource)
             if "planned_values" not in tree:
                 values = {**values, "warm_throughput": None}
-            with optional_resource(reading, f"this {ADDITIONS[kind][0]}", kind, values):
+            what = f"this {ADDITIONS[kind][0]}"
+            with required(reading, what) if kind == INDEX else optional_resource(reading, what, kind, values):
                 read_addition(reading, place, reading.region(named), kind, values)
         elif kind in KINDS:
             name = values.get("function_name") or values.get("name")
@@ -120,8 +125,15 @@ def _note_unknown(reading: Reading, place: Source, plan: Plan, resource: Request
     kind = resource["type"]
     table = str(values["name"]) if kind == TABLE else table_of(reading, values)
     owner = f"table {table}" if kind == TABLE else ""
+    unknown = list(plan.unknown_arguments(resource))
+    for path in unknown if kind in (TABLE, INDEX) and not reading.is_survey else ():
+        if path[0] in _OF_SHAPE or path[-1] in _OF_SHAPE:
+            raise Misdeclared(
+                f"{place}: {'.'.join(map(str, path))} of table {table} is not known before the plan is applied: "
+                "give the module's directory instead"
+            )
     reasons = {
-        "this is not known before the plan is applied": list(plan.unknown_arguments(resource)),
+        "this is not known before the plan is applied": unknown,
         "this is in a dynamic block, and is either unset or known after apply": list(
             plan.dynamic_arguments(resource)
         ),

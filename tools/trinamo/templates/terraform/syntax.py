@@ -10,8 +10,8 @@ from typing import Any, Final
 import attrs
 
 from trinamo.server.init.source import Source
+from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import Reading
-from trinamo.templates.repeated_keys import repetition
 from trinamo.templates.syntax_errors import syntax_error
 
 Tree = Any
@@ -27,7 +27,7 @@ _LABELS: Final = {
     "locals": 0,
 }
 _TOP_LEVEL: Final = re.compile(rf"^(?=(?:{'|'.join(_LABELS)}|terraform)\b[^\n=]*\{{)", re.MULTILINE)
-_TABLE: Final = re.compile(r'resource\s+"?aws_dynamodb_table\b')
+_TABLE: Final = re.compile(r'resource\s+"?aws(cc)?_dynamodb_(table|global_secondary_index)\b')
 _STEPS_OF_A_PARSE: Final = 50
 _BREAK_IN_INTERPOLATION: Final = re.compile(r'(?<=")\$\{([ \t]*\n[^{}]*)\}')
 """python-hcl2 takes line breaks at the ends of an interpolation only within parentheses."""
@@ -53,7 +53,7 @@ class Block:
     blocks: list["Block"]
     source: Source
     repetitions: list[str] = attrs.field(factory=list)
-    """A note for each argument that a later one replaces, here or in a nested block."""
+    """The error for each argument that a later one repeats, here or in a nested block."""
 
 
 def parse_hcl(source: Source) -> Block:
@@ -63,14 +63,11 @@ def parse_hcl(source: Source) -> Block:
 
 
 def parse_blocks(reading: Reading, source: Source) -> Block:
-    """Return the blocks of a file, and note the arguments that its tables repeat. Raises `ValueError`."""
+    """Return the blocks of a file, whose resources of DynamoDB must not repeat an argument. Raises `ValueError`."""
     file = _parsable_blocks(reading, source)
     for block in () if reading.is_survey else file.blocks:
-        if block.kind == "resource" and block.labels[:1] in (
-            ("aws_dynamodb_table",),
-            ("awscc_dynamodb_table",),
-        ):
-            reading.found.notes += block.repetitions
+        if block.kind == "resource" and "_dynamodb_" in "".join(block.labels[:1]) and block.repetitions:
+            raise Misdeclared(block.repetitions[0])
     return file
 
 
@@ -133,7 +130,9 @@ def _block(kind: str, labels: tuple[str, ...], body: Tree, source: Source, first
         place = Source(source.name, line=line)
         if each.data == "attribute":
             if (lost := block.arguments.get(word(name))) is not None:
-                block.repetitions.append(repetition(word(name), lost.source, line))
+                block.repetitions.append(
+                    f"{lost.source}: {word(name)} is repeated in line {line}: remove one of them"
+                )
             block.arguments[word(name)] = Expression(last, place)
         else:
             block.blocks.append(_block(word(name), tuple(map(word, rest)), last, place, first_line))

@@ -22,6 +22,10 @@ class _Rounded(float):
     exact: Fraction
 
 
+class MissingVariable(Unresolved):
+    """A variable has neither a value nor a default, so Terraform would not deploy anything."""
+
+
 class Set(list[Any]):
     """A set: a list without repetitions, in Terraform's order, whose elements are their own keys."""
 
