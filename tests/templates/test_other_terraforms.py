@@ -3,6 +3,7 @@
 import pytest
 
 from templates.declaring import KEYED, Project, tags_of
+from trinamo.model.requests.errors import ApiError
 from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
 
@@ -137,11 +138,16 @@ def test_an_awscc_table_is_read_from_a_state(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mistake", [('"HASH" }])', '"RANGE" }])'), ('"PAY_PER_REQUEST"', "var.mode")])
-def test_an_awscc_table_that_cannot_be_created_does_not_stop_the_others(tmp_path, mistake):
-    initial = Project(tmp_path, {"main.tf": CLOUD_CONTROL.replace(*mistake) + table("loans")}).read()
-    assert places(initial) == [("loans", "eu-north-1")]
-    assert any(each.endswith("awscc_dynamodb_table.books is left out") for each in initial.notes)
+def test_an_awscc_table_that_cannot_be_evaluated_is_an_error(tmp_path):
+    text = CLOUD_CONTROL.replace('"PAY_PER_REQUEST"', "var.mode") + table("loans")
+    assert "no file here declares var.mode" in Project(tmp_path, {"main.tf": text}).refusal()
+
+
+@pytest.mark.slow
+def test_an_invalid_awscc_table_is_passed_on_to_create_table(tmp_path):
+    text = CLOUD_CONTROL.replace('"HASH" }])', '"RANGE" }])') + table("loans")
+    with pytest.raises(ApiError, match="HASH"):
+        Project(tmp_path, {"main.tf": text}).read()
 
 
 def test_a_second_declaration_of_an_awscc_table_is_an_error(tmp_path):
