@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 from cli.calls import run_in_process
 from dynamodb.support.backing_up import database
 from trinamo.cli.serve.dev import dev, read_dev_server
+from trinamo.item_files.values import to_plain_json
 from trinamo.server.launch.preparation import prepare
 
 KEYS = {"pets": "pet", "visits": "visit"}
@@ -190,7 +191,15 @@ WRONG = {
     "half.json": ('[{"pet": "rex", "age": {"N": "2"}}]', "half.json:1.* ambiguous: its key pet .*age"),
     "typed.jsonl": ('{"pet": {"S": "a"}}\n{"pet": "b"}', "typed.jsonl:2: pet is not DynamoDB JSON"),
     "mixed.jsonl": ('{"pet": "a"}\n{"pet": {"S": "b"}}', "mixed.jsonl:2: .* cannot mix"),
-    "keyless.json": ('[{"name": "rex"}]', "only if its first item has the key pet"),
+    "keyless.json": ('[{"name": "rex"}]', "keyless.json:1, item 1: the item lacks the key pet; it has name$"),
+    "buffer.jsonl": (
+        '{"pet": {"S": "rex"}, "photo": {"B": {"type": "Buffer", "data": [7]}}}',
+        "buffer.jsonl:1: the attribute photo .* base64",
+    ),
+    "dyno.jsonl": (
+        json.dumps(TABLES[0]) + '\n{"pet": {"S": "rex"}}',
+        "dyno.jsonl:1: .* if items follow, remove it",
+    ),
     "number.json": ('[{"pet": 1}]', "the key pet is of type N"),
     "gone.jsonl": ('{"Keys": {"pet": {"S": "rex"}}}', "gone.jsonl:1: a seed cannot delete an item"),
     "set.jsonl": ('{"pet": {"S": "rex"}, "toys": {"SS": ["a", "a"]}}', "set.jsonl:1: .* duplicates"),
@@ -204,6 +213,16 @@ def test_a_wrong_seed_is_named_with_its_remedy(name):
     Path(name).write_text(text)
     with pytest.raises(click.UsageError, match=error):
         items_of("--init", f"pets={name}")
+
+
+def test_a_buffer_of_node_is_binary_and_an_exported_map_stays_a_map():
+    buffer = {"type": "Buffer", "data": [0, 255]}
+    as_map = {"M": {"type": {"S": "Buffer"}, "data": {"L": [{"N": "0"}, {"N": "255"}]}}}
+    exported = {"pet": {"S": "tom"}, "photo": as_map}
+    lines = json.dumps({"pet": "rex", "photo": buffer, "album": [buffer]}), to_plain_json(exported)
+    Path("pets.jsonl").write_text("\n".join(lines))
+    rex = {"pet": {"S": "rex"}, "photo": {"B": "AP8="}, "album": {"L": [as_map]}}
+    assert items_of("--init", "pets=pets.jsonl")["pets"] == [rex, exported]
 
 
 def test_a_large_row_that_a_later_one_replaces_stops_nothing():

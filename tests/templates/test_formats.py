@@ -91,6 +91,15 @@ def test_a_model_of_workbench_has_indexes_and_the_items_of_its_facets(tmp_path):
     assert initial.notes == []
 
 
+@pytest.mark.parametrize("digits", ["98765432109876543210987", "0.12345678901234567890123", "1.5"])
+def test_a_plain_number_of_workbench_keeps_its_digits(digits, tmp_path):
+    keys = {"PartitionKey": {"AttributeName": "isbn", "AttributeType": "S"}}
+    modelled = {"TableName": "books", "KeyAttributes": keys, "TableData": [book("1") | {"a": {"L": ["?"]}}]}
+    for tree in ({"DataModel": [modelled]}, [modelled]):
+        [found] = Project(tmp_path, {"model.json": json.dumps(tree).replace('"?"', digits)}).read().tables
+        assert found.items[0]["a"] == {"L": [{"N": digits}]}
+
+
 @pytest.mark.parametrize("path", ["dump", "dump/books"])
 def test_a_dump_has_a_table_and_pages_of_items(path, tmp_path):
     pages = {f"dump/books/data/000{number}.json": {"Items": [book(number)], "Count": 1} for number in "12"}

@@ -88,12 +88,26 @@ def canonical_item(item: Item) -> Item:
     try:
         checked = read_attributes(orjson.loads(orjson.dumps(item)))  # it changes its argument
     except (ApiError, orjson.JSONEncodeError) as error:
-        raise ValueError(str(error)) from None
+        raise ValueError(_malformed_attribute(item) or str(error)) from None
     if checked.error is not None:
         raise ValueError(checked.error.text)
     if checked.size > ITEM_SIZE_MAX:
         raise ValueError(f"this item is larger than DynamoDB's limit of {ITEM_SIZE_MAX >> 10} KB")
     return checked.tree
+
+
+def _malformed_attribute(item: Item) -> str | None:
+    """Return the API's error with the attribute's name, which the API omits."""
+    for name, value in item.items():
+        try:
+            read_attributes({name: orjson.loads(text := orjson.dumps(value))})
+        except orjson.JSONEncodeError:
+            return None
+        except ApiError as error:
+            is_buffer = b'"type":"Buffer"' in text
+            reason = "write binary as a string in base64, not as a Buffer of Node.js" if is_buffer else error
+            return f"the attribute {listed([name])} is not valid: {reason}"
+    return None
 
 
 def rejection(item: Item) -> str | None:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from trinamo.formats.errors import InvalidFile
 from trinamo.item_files.changes import Change, ReadOptions, delete, listed, new_image, put
-from trinamo.item_files.values import TYPES, Item, NotPlainJson, check_item, to_item
+from trinamo.item_files.values import TYPES, Item, NotPlainJson, buffer_in, check_item, to_item
 
 _OTHER_SPELLINGS: Final = {code.lower(): code for code in TYPES} | {"nullvalue": "NULL"}
 _NEVER_ITEMS: Final = (
@@ -24,7 +24,7 @@ _NOT_ITEMS: Final = {
         "Table",
         "KeySchema",
         "Resources",
-    ): "this declares a table and has no items: `trinamo dev --init` reads it",
+    ): "this declares a table, which `trinamo dev --init` reads: if items follow, remove it",
     ("Put", "Update", "Delete", "ConditionCheck"): "this is a transaction: `trinamo item transact` reads it",
 }
 
@@ -113,6 +113,10 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
         try:
             return put(_item(value, options), where)  # one of its attributes has the name of a wrapper
         except NotPlainJson:
+            if options.key and isinstance(held, dict) and options.key[0] not in held:
+                raise InvalidFile(
+                    f"{where}: the item lacks the key {options.key[0]}; it has {listed(held)}"
+                ) from None
             raise error from None
     if wrapper and len(value) > 1 and (skipped := other_data(value, (wrapper, *_OF_CHANGES))):
         for name in skipped:
@@ -123,6 +127,11 @@ def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Chang
 
 def _item(value: Any, options: ReadOptions) -> Item:
     if options.plain and isinstance(value, dict):
+        if options.is_seed:  # serverless-dynamodb stores these attributes as binary, and no nested ones
+            value = {
+                name: each if (held := buffer_in(each)) is None else {"$B": held}
+                for name, each in value.items()
+            }
         return to_item(value)
     try:
         check_item(value)

@@ -7,7 +7,10 @@ The suffix decides which it is, or else the content. A tree has at most `DEPTH_M
 import functools
 import io
 import json
+import operator
 import re
+from contextlib import suppress
+from decimal import Decimal
 from pathlib import Path
 from typing import IO, Any, Final
 
@@ -34,6 +37,7 @@ _JAVASCRIPT: Final = re.compile(
       | (?P<word>[\w$]+)(?P<colon>\s*:)?""",
     re.VERBOSE | re.DOTALL,
 )
+_LONG_NUMBER: Final = re.compile(r"[0-9.]{16}")
 _LAST_COMMA: Final = re.compile(r'("(?>[^"\\\n]++|\\.)*+"?)|,(?=\s*[]}])')
 
 
@@ -101,6 +105,19 @@ def _load_json(source: Source, text: str) -> Any:
         raise
     if is_deeper(tree, DEPTH_MAX):
         raise too_deep(source.name)
+    return tree
+
+
+def with_digits(source: Source, tree: Any) -> Any:
+    """Return the tree at a place of a JSON file again, with all digits of the numbers that a float would round."""
+
+    def number(text: str) -> float | Decimal:
+        return float(text) if Decimal(repr(float(text))) == Decimal(text) else Decimal(text)
+
+    with suppress(ValueError, ArithmeticError):  # YAML keeps the digits itself, and an object has no text
+        if _LONG_NUMBER.search(source.text):
+            whole = json.loads(_as_json(source.text), parse_float=number)
+            return functools.reduce(operator.getitem, source.path, whole)
     return tree
 
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.templates import amplify, api_files, terraform, workbench
 from trinamo.templates.cloudformation import Template, read_stack
-from trinamo.templates.documents import parse, read_source
+from trinamo.templates.documents import parse, read_source, with_digits
 from trinamo.templates.reading import Reading, Request
 from trinamo.templates.repeated_keys import check_repeated_keys
 from trinamo.templates.serverless import read_service
@@ -82,7 +82,7 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
         reason = _kind_of_list(tree) or "this is not an object"
         raise UnknownFormat(f"{source}: {reason.format(parameters=reading.given.caller.parameters)}")
     elif "TableName" in tree and "KeyAttributes" in tree:
-        workbench.read_modelled_table(reading, source, tree)
+        workbench.read_modelled_table(reading, source, with_digits(source, tree))
     elif api_files.is_other_request(tree):
         api_files.read_other_request(reading, source, tree)
     elif api_files.is_table(tree) and "Item" not in tree:
@@ -90,7 +90,7 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
     elif api_files.has_tables_or_items(tree):
         api_files.read_tables_and_items(reading, source, tree)
     elif isinstance(tree.get("DataModel"), list):
-        workbench.read_model(reading, source, tree)
+        workbench.read_model(reading, source, with_digits(source, tree))
     elif is_state(tree):
         read_state(reading, source, tree)
     elif "runtime" not in tree and ("resources" in tree or "service" in tree) and "Resources" not in tree:
