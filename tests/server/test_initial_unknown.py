@@ -58,14 +58,6 @@ def addition(kind, arguments):
     return module(others=f'resource "aws_dynamodb_{kind}" "it" {{\n{arguments}\n}}')
 
 
-GSI = """table_name = "tab"
-projection { projection_type = "ALL" }
-key_schema {
-attribute_name = "a"
-attribute_type = "S"
-key_type = "HASH"
-}
-"""
 LIMITED = {"ReadOnDemandThroughputSettings": {"MaxReadRequestUnits": X}}
 UNKNOWN = [
     (stack(DeletionProtectionEnabled=X), "true", "deletion protection"),
@@ -86,8 +78,6 @@ UNKNOWN = [
     (module("tags = { team = var.x }"), "a", "the tag team"),
     (module(others='provider "aws" {\ndefault_tags { tags = { team = var.x } }\n}'), "a", "the tag team"),
     (module("replica { region_name = var.x }"), EU, f"the replica in {EU}"),
-    (addition("global_secondary_index", GSI + "index_name = var.x"), "by-a", "the GSI by-a"),
-    (addition("global_secondary_index", GSI + 'index_name = "by-a"\ncount = var.x'), "1", "the GSI by-a"),
     (addition("contributor_insights", "table_name = var.x"), "tab", "Contributor Insights"),
 ]
 

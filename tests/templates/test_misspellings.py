@@ -183,6 +183,10 @@ MODULE = (
         (hcl(more=MODULE % 'global_secondary_index = [{name = "x"}]'), "write global_secondary_indexes"),
         (hcl(more=MODULE % 'sort_key = "b"'), "write range_key"),
         (hcl(more=SEPARATE_INDEX), "the variable index has no default"),
+        (
+            hcl(more=SEPARATE_INDEX.replace("var.index", '"again"\ncount = var.index')),
+            "the variable index has no",
+        ),
         (hcl(more=ITEM % "var.isbn"), "the variable isbn has no default"),
     ],
 )

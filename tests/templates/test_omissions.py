@@ -271,13 +271,24 @@ def test_an_escape_that_is_no_character_does_not_end_the_reading(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("of_module", [False, True])
 @pytest.mark.parametrize(
-    "name", ["raed_capacity", "kms_key_arn", "ttl_enable", "globl_secondary_indexes", "autoscaling_reads"]
+    ("name", "meant"),
+    [
+        ("raed_capacity", "read_capacity"),
+        ("ttl_enable", "ttl"),
+        ("globl_secondary_indexes", "global_secondary_index"),
+        ("kms_key_arn", None),
+        ("autoscaling_reads", None),
+    ],
 )
-def test_a_misspelled_or_misplaced_argument_of_terraform_gets_a_note(tmp_path, name, of_module):
+def test_an_unread_argument_of_terraform_is_an_error_or_a_note(tmp_path, name, meant, of_module):
     table = VALUES | {name: "5"}
     tree = {"resource": {"aws_dynamodb_table": {"it": table}}}
     if of_module:
         table |= {"source": "terraform-aws-modules/dynamodb-table/aws", "attributes": table.pop("attribute")}
         tree = {"module": {"it": table}}
-    [note] = Project(tmp_path, {"main.tf.json": tree}).read().notes
-    assert note.endswith(f"{name} is left out")
+    project = Project(tmp_path, {"main.tf.json": tree})
+    if meant:
+        assert f"{name} is not a setting here: write {meant}" in project.refusal()
+    else:
+        [note] = project.read().notes
+        assert note.endswith(f"{name} is left out")
