@@ -132,6 +132,8 @@ HCL = 'locals {}\n\nresource "aws_dynamodb_table" "books" {\n  name = NAME\n  KE
         ("a.tf", HCL.replace("NAME", "1\n<<<<<<< HEAD"), "a.tf:5: this is an unresolved merge conflict"),
         ("a.yaml", f"{BOOKS}---\n{BOOKS}", "a.yaml:6: a second YAML document starts here"),
         # These placeholders are not the cause.
+        ("a.yaml", "A:\xa0x\nB: 1", "a.yaml:1: this line has a no-break space"),
+        ("a.json", "```json\n{}\n```", "a.json:1: this is a code block of Markdown"),
         ("a.yaml", "A: '{{ shelf }}'\nB: 1\nC: [}", "a.yaml:3: this is not YAML"),
         ("a.yaml", "A: '{{resolve:ssm:shelf}}'\nC: [}", "a.yaml:2: this is not YAML"),
     ],
