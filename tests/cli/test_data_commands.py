@@ -323,7 +323,7 @@ def test_an_exported_table_can_be_imported(airports: Server, tmp_path: Path, nam
     [summary] = map(json.loads, output_of("export", "airports", path))
     assert summary["items"] == 3376
     ended = run_in_process("import", "again", path, "--create", "state,iata")
-    assert (ended.status, "--types" in ended.stderr) == (0, "tsv" in name)
+    assert (ended.status, ended.stderr) == (0, "")
     with AIRPORTS.open(encoding="utf-8") as file:
         expected = [{name: {"S": cell} for name, cell in row.items()} for row in csv.DictReader(file)]
     found = items(airports, "again")
@@ -348,7 +348,7 @@ def test_export_and_import_keep_every_type_exactly(cluster: Server, tmp_path: Pa
     assert len(items(cluster, "twos")) == 1
 
 
-def test_export_names_the_types_that_import_needs(cluster: Server, tmp_path: Path) -> None:
+def test_a_raw_export_names_the_types_that_import_needs(cluster: Server, tmp_path: Path) -> None:
     client = client_of(cluster.url)
     for table in ("one", "two"):
         create_table(client, f"{table}s")
@@ -356,7 +356,7 @@ def test_export_names_the_types_that_import_needs(cluster: Server, tmp_path: Pat
     client.put_item(TableName="ones", Item=item)
     client.put_item(TableName="ones", Item={"pk": {"S": "other"}, "sk": {"S": "x"}})
     path = str(tmp_path / "all.csv")
-    [summary] = map(json.loads, output_of("export", "ones", path))
+    [summary] = map(json.loads, output_of("export", "ones", path, "--raw"))
     types = ",".join(f"{name}={code}" for name, code in summary["types"].items())
     output_of("import", "twos", path, "--types", types)
     assert ordered(items(cluster, "twos")) == ordered(items(cluster, "ones"))
@@ -541,7 +541,7 @@ def serving_text(text: bytes) -> Iterator[str]:
         (("export", "orders", "x.bin"), 2, "the name of x.bin does not end with .csv"),
         (("export", "orders", "x.csv", "--plain"), 2, "--plain applies only to JSON"),
         (("export", "orders", "x", "--plain"), 2, "--plain needs a file"),
-        (("export", "orders", "x.json", "--delimiter", ";"), 2, "--types, --delimiter, --empty-strings and"),
+        (("export", "orders", "x.json", "--delimiter", ";"), 2, "--types, --delimiter, --empty-strings,"),
         (("export", "orders", "x.csv", "--delimiter", ";;"), 2, "one character"),
         (("export", "orders", "/nonexistent/x.json"), 1, "No such file or directory"),
         (("import", "none", __file__, "--format", "json"), 1, "Requested resource not found"),

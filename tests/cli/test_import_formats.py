@@ -80,6 +80,7 @@ READ = {
     "tabs.txt": CSV.replace(",", "\t").encode("utf-8-sig"),
     "mac.csv": CSV.replace("\r\n", "\r"),
     "empty.csv": ",,,\n\n,sku,origin,\n,tea,Ceylon,\n,,,\n \n,maté,Paraná\n,,,\n",
+    "pandas.csv": ",sku,origin\n0,tea,Ceylon\n1,maté,Paraná\n",
     "GOODS.CSV": CSV,
     "GOODS.CSV.GZ": gzip.compress(CSV.encode()),
     "packed.csv": gzip.compress(CSV.encode()),
@@ -104,7 +105,6 @@ WARNED = {
     "spaces.csv": ('sku, origin\ntea, "Ceylon"\nmaté, Paraná\n', "spaces.csv:1: removed the spaces"),
     "padded.csv": (CSV.replace("sku,origin", " sku,origin "), "padded.csv:1: removed the spaces"),
     "title.csv": ("Stock, in May\n\n" + CSV, "title.csv:1: skipped the text above the header in line 3"),
-    "pandas.csv": (",sku,origin\n0,tea,Ceylon\n1,maté,Paraná\n", "pandas.csv:2: skipped column 1"),
     "tables.json": (pretty({"carts": puts(OTHER), "goods": puts(*BOTH)}), "skipped the items of carts"),
     "wrapped.json": (pretty({"version": 2, "rows": BOTH}), "skipped version"),
     "sorted-model.json": (
@@ -280,12 +280,12 @@ def test_a_name_that_only_looks_typed_is_kept():
     ]
 
 
-def test_the_types_of_the_newer_console_are_suggested():
+def test_the_types_of_the_newer_console_are_kept_or_suggested():
     path = write("results.csv", ",".join(f'"{name}"' for name in EVERY_TYPE) + f"\n{CELLS}")
     [item], stderr = imported(path)
-    assert item["n"] == {"S": "-1.5"}
+    assert item == {**EVERY_TYPE, "sku": {"S": "7"}, "n": {"S": "-1.5"}, "ok": {"S": "true"}}
     types = stderr.split()[-1]
-    assert types == "n=N,ok=BOOL,tags=SS,sizes=NS,box=M,log=L"
+    assert types == "n=N,ok=BOOL"
     assert imported(path, "--types", types, "--replace") == ([{**EVERY_TYPE, "sku": {"S": "7"}}], "")
 
 
@@ -334,21 +334,18 @@ RISKY = ["=2*3", "+A1", "-B2", "@x", "\t=1", " =1", "'=1", "''@x", "'plain", "-4
 
 
 @pytest.mark.slow
-def test_formulas_are_escaped_by_an_option_and_come_back():
+def test_formulas_are_escaped_unless_the_export_is_raw_and_come_back():
     lines = [json.dumps({"sku": str(number), "=c": cell, " pad ": " x"}) for number, cell in enumerate(RISKY)]
     items, _ = imported(write("f.jsonl", "\n".join(lines)), "--plain")
-    assert (
-        "cells of =c as formulas; use --escape-formulas"
-        in run_in_process("export", "goods", "raw.CSV").stderr
-    )
-    assert (
-        "--escape-formulas removes it" in run_in_process("import", "raw", "raw.CSV", "--create", "sku").stderr
-    )
-    output_of("export", "goods", "safe.csv", "--escape-formulas")
+    [summary] = map(json.loads, output_of("export", "goods", "raw.CSV", "--raw"))
+    assert [row.split(",")[2] for row in sorted(Path("raw.CSV").read_text().splitlines()[1:])] == RISKY
+    assert summary["types"] == {"=c": "S"}
+    output_of("import", "raw", "raw.CSV", "--create", "sku", "--types", "=c=S")
+    output_of("export", "goods", "safe.csv")
     header, *rows = Path("safe.csv").read_text().splitlines()
-    assert header == '"sku"," pad ","\'=c"'
+    assert header == '"sku (S)"," pad  (S)","\'=c (S)"'
     assert [row.split(",")[2] for row in sorted(rows)] == [f"'{cell}" for cell in RISKY[:-2]] + RISKY[-2:]
-    output_of("import", "safe", "safe.csv", "--create", "sku", "--escape-formulas")
+    output_of("import", "safe", "safe.csv", "--create", "sku")
     assert stored("raw") == stored("safe") == items
 
 

@@ -56,6 +56,7 @@ def test_copy_names_the_settings_of_an_index_and_a_stream(server):
     "words",
     [
         "a.csv --empty-strings",
+        "a.csv --empty-strings --raw --escape-formulas",
         "a.csv --empty-strings --delimiter '#'",
         "a.txt --format csv --empty-strings --delimiter '\t'",
         "a.jsonl --plain",

@@ -104,7 +104,7 @@ def test_pasting_all_suggested_flags_gives_each_column_its_type(capsys, pets, vi
         }
 
     capsys.readouterr()
-    assert {code for _, _, code in types_with()} == {"S"}
+    assert {code for _, _, code in types_with()} <= {"S", "L", "M", "NS"}
     assert types_with(*pasted(capsys.readouterr().err)) == {
         (table, name, "S" if name == KEYS[table] else CELLS[columns[name]])
         for table, columns in files.items()
@@ -142,14 +142,21 @@ def test_the_suggestion_for_a_directory_fits_all_its_files(cluster):
     assert '"Net, $": 2' in run_in_process("scan", "parts", "--json").stdout
 
 
-def test_a_flag_that_dev_lacks_is_named_with_its_command(capsys):
+def test_a_flag_that_dev_lacks_is_named_with_its_command():
     Path("pets.csv").write_bytes("pet,name\n1,'=Zoë\n".encode("cp1252"))
     with pytest.raises(click.UsageError, match="`trinamo import --encoding`"):
         items_of("--init", "pets.csv")
     Path("pets.csv").write_text("pet,name\n1,'=Zoe\n")
-    items_of("--init", "pets.csv")
-    notes = capsys.readouterr().err
-    assert "`trinamo import --escape-formulas`" in notes
+    with pytest.raises(click.UsageError, match="`trinamo import --escape-formulas`"):
+        items_of("--init", "pets.csv")
+    assert items_of("--init", "pets.csv", "--types", "name=S")["pets"][0]["name"] == {"S": "'=Zoe"}
+
+
+def test_the_ttl_column_of_a_seed_is_a_number():
+    setting = {"TimeToLiveSpecification": {"AttributeName": "until", "Enabled": True}}
+    Path("tables.json").write_text(json.dumps(TABLES[0] | setting))
+    Path("pets.csv").write_text("pet,until\nrex,4000000000\n")
+    assert items_of("--init", "pets.csv")["pets"][0]["until"] == {"N": "4000000000"}
 
 
 @pytest.mark.parametrize("form", ["ITEM", "[ITEM]", '{"Item": ITEM}', '{"Items": [ITEM]}'])

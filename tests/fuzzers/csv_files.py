@@ -5,8 +5,10 @@ import io
 from fuzzers.items import check_any, comparable, read_by_command, read_by_server, value
 from fuzzers.mutation import damaged, text
 from trinamo.formats.records import InputFormat
+from trinamo.item_files.changes import ReadOptions
 from trinamo.item_files.csv_cells import cell_of
-from trinamo.item_files.csv_files import Dialect, write_csv
+from trinamo.item_files.csv_export import write_csv
+from trinamo.item_files.csv_files import Dialect
 
 
 def check(random, directory):
@@ -17,9 +19,9 @@ def check(random, directory):
         for _ in range(random.randint(1, 4))
     ]
     delimiter, file = random.choice(",;\t|"), io.BytesIO()
-    types = write_csv(items, ["id", *model], file, Dialect(delimiter))
+    types = write_csv(items, file, Dialect(delimiter, raw=True), ReadOptions(key=("id",)))
     content, format_ = file.getvalue(), InputFormat("CSV", delimiter=delimiter)
-    if b"\x00" in content or random.random() < 0.7:  # the command takes NUL for a sign of a binary file
+    if random.random() < 0.7:
         dialect = Dialect(
             random.choice((None, delimiter)), types, random.random() < 0.2, random.random() < 0.2
         )

@@ -37,6 +37,8 @@ class ReadOptions:
     encoding: str | None = None
     warn: Callable[[str], None] = lambda message: None
     """Is told what was skipped or guessed."""
+    ttl_attribute: Callable[[], str] = attrs.field(default=lambda: "", kw_only=True)
+    """Returns the table's TTL attribute, or ''. It may cost a request."""
     is_seed: bool = False
     """Whether `--init` or a test reads the file."""
 

@@ -6,7 +6,9 @@ or map as in DynamoDB JSON (`["a", "b"]`). Reading also accepts what AWS's conso
 """
 
 import base64
+import itertools
 import re
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 import orjson
@@ -17,10 +19,11 @@ from trinamo.model.values.numbers import NumberError, canonical
 
 _FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*(?![+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z)[=+\-@])")
 """What a spreadsheet would evaluate, behind any number of apostrophes, so that escaping can be undone."""
-_SURELY_VALID: Final = re.compile(r"(?P<N>-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?)|(?P<BOOL>true|false)")
+_USUAL_NUMBER: Final = re.compile(r"-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?")
+_SURELY_VALID: Final = re.compile(rf"(?P<N>{_USUAL_NUMBER.pattern})|(?P<BOOL>true|false)")
 """The usual cells. Validating each of them would take three times as long as reading the file."""
 _LOOKS: Final = {
-    "N": re.compile(r"'?-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,2})?\Z"),
+    "N": re.compile(r"(?:'?-)?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,2})?\Z"),
     "BOOL": re.compile(r"(?:true|false)\Z", re.IGNORECASE),
     "M": re.compile(r'\{\}\Z|\{\s*"[^"]*"\s*:\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
     "L": re.compile(r'\[\]\Z|\[\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
@@ -80,6 +83,11 @@ def likely_type(cell: str) -> str:
     return code if is_valid else "S"
 
 
+def without_usual_numbers(cells: Iterable[str]) -> Iterator[str]:
+    """Skip the cells that surely are valid numbers. It is faster than `likely_type`."""
+    return itertools.filterfalse(_USUAL_NUMBER.fullmatch, cells)
+
+
 def cell_of(value: AttributeValue) -> str:
     """Return the cell that holds a value."""
     [(code, held)] = value.items()
@@ -89,11 +97,6 @@ def cell_of(value: AttributeValue) -> str:
         case "NULL":
             return "null"
     return orjson.dumps(held).decode()
-
-
-def is_formula(cell: str) -> bool:
-    """Return whether a spreadsheet may evaluate a cell."""
-    return not cell.startswith("'") and _FORMULA.match(cell) is not None
 
 
 def escape_formula(cell: str) -> str:

@@ -1,12 +1,13 @@
 """Finds the header of a CSV file, and with it the delimiter.
 
-The header is the first row that names the table's key with one of the usual delimiters. The older console of AWS writes
-the type behind each name: `price (N)`.
+The header is the first row that names the table's key with one of the usual delimiters. Our exports and the older
+console of AWS write the type behind each name: `price (N)`.
 """
 
 import csv
 import re
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from typing import Final
 
 import attrs
@@ -14,6 +15,8 @@ import attrs
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.streams import SEPARATORS_MAX
 from trinamo.item_files.changes import ReadOptions, listed
+from trinamo.item_files.csv_cells import unescape_formula
+from trinamo.item_files.files import BYTE_ORDER_MARK
 from trinamo.item_files.values import TYPES
 
 LINES_MAX: Final = 50  # in which the header is looked for
@@ -28,12 +31,50 @@ class Header:
 
     names: tuple[str, ...]
     types: tuple[str | None, ...]
+    cells: tuple[str, ...]
     delimiter: str
     first_line: int
     last_line: int
-    spaced: bool
-    """A blank follows every delimiter."""
-    trimmed: bool
+    is_padded: bool
+    """Spaces align the columns, so they are no part of a cell without quotes."""
+
+    @property
+    def is_typed(self) -> bool:
+        return any(self.types)
+
+
+class OtherHeaders:
+    """Recognizes the headers of files that were joined to the one with `header`."""
+
+    def __init__(self, header: Header, key: Sequence[str]) -> None:
+        self._header = header
+        self._names = {_bare(cell) for cell in header.cells if cell}
+        name = key[0] if key else next(filter(None, header.names))
+        cases = {name, name.lower(), name.upper(), name.title(), header.cells[header.names.index(name)]}
+        cells = {each + ending for each in cases for ending in ("", " (S)", " (N)", " (B)")}
+        forms = ("{}", " {}", "{} ", " {} ", BYTE_ORDER_MARK + "{}", BYTE_ORDER_MARK + '"{}"')
+        self.key_cells = frozenset(form.format(cell) for form in forms for cell in cells)
+        """Such a header has one of these cells."""
+
+    def resembles(self, row: Sequence[str]) -> bool:
+        """Whether a row names the key and another column. The key's name alone is a usual value: `id,Indonesian`."""
+        if self.key_cells.isdisjoint(row):
+            return False
+        return len(self._names.intersection(map(_bare, row))) >= min(2, len(self._names))
+
+    def repeats(self, row: Sequence[str]) -> bool:
+        """Whether a row is the header again. With a single column, it could as well be an item."""
+        return len(self._names) > 1 and tuple(map(_unmarked, row)) == self._header.cells
+
+
+def _unmarked(cell: str) -> str:
+    """Each of the joined files may have had a byte order mark, which hides the quotes of its first cell."""
+    return cell[1:].strip('"') if cell.startswith(BYTE_ORDER_MARK) else cell
+
+
+def _bare(cell: str) -> str:
+    name = _unmarked(cell).strip()
+    return (typed[1] if (typed := _TYPED.fullmatch(name)) else name).lower()
 
 
 def find_header(
@@ -41,7 +82,7 @@ def find_header(
     name: str,
     delimiter: str | None,
     exact: Collection[str],
-    unescape: Callable[[str], str],
+    is_escaped: bool,
     options: ReadOptions,
 ) -> Header:
     """Return the header in the first lines of a file. Names in `exact` are never trimmed. Raises `InvalidFile`."""
@@ -55,10 +96,12 @@ def find_header(
     for at in range(start, len(lines)):
         if not lines[at].strip(f'{delimiters}" \t\r\n'):
             continue
-        headers = list(_headers_at(lines, at, delimiters, exact, unescape, options.key))
-        for header in headers if options.key else ():
+        headers = list(_headers_at(lines, at, delimiters, exact, is_escaped, options.key))
+        # With the wrong delimiter, a tab behind the key looks like padding.
+        for header in sorted(headers, key=lambda each: each.is_padded) if options.key else ():
             if set(options.key) <= set(header.names):
                 if titles:
+                    _check_titles(lines, titles, header, name)
                     options.warn(f"{name}:{titles[0]}: skipped the text above the header in line {at + 1}")
                 return header
         if not titles:
@@ -82,12 +125,26 @@ def find_header(
     )
 
 
+def _check_titles(lines: Sequence[str], titles: Collection[int], header: Header, name: str) -> None:
+    """Raise `InvalidFile` if the lines right above the header may be rows, in a file that has no header."""
+    line = header.first_line - 1
+    while line in titles:
+        with suppress(csv.Error):
+            cells = next(csv.reader([lines[line - 1]], delimiter=header.delimiter))
+            if sum(map(bool, cells)) >= sum(map(bool, header.cells)):
+                raise InvalidFile(
+                    f"{name}:{line}: this row is above the header in line {header.first_line}, but may be an item:"
+                    " remove it if it is a title, or begin the file with a header that names the table's key"
+                )
+        line -= 1
+
+
 def _headers_at(
     lines: Sequence[str],
     at: int,
     delimiters: str,
     exact: Collection[str],
-    unescape: Callable[[str], str],
+    is_escaped: bool,
     key: Sequence[str],
 ) -> Iterator[Header]:
     """Yield what a row would be as the header, with each delimiter."""
@@ -104,9 +161,9 @@ def _headers_at(
                 cells = next(csv.reader(lines[at:], delimiter=delimiter, skipinitialspace=True))
         except csv.Error:
             continue
-        names = [unescape(cell.strip() if _is_padded(cell, text, exact) else cell) for cell in cells]
-        names, types = _split_types(names, key)
-        yield Header(tuple(names), types, delimiter, at + 1, at + rows.line_num, spaced, bool(padded))
+        cells = [cell.strip() if _is_padded(cell, text, exact) else cell for cell in cells]
+        names, types = _split_types(cells, key, is_escaped)
+        yield Header(tuple(names), types, tuple(cells), delimiter, at + 1, at + rows.line_num, bool(padded))
 
 
 def _is_padded(cell: str, row: str, exact: Collection[str]) -> bool:
@@ -117,10 +174,17 @@ def _in_quotes(cell: str) -> str:
     return '"' + cell.replace('"', '""') + '"'
 
 
-def _split_types(names: list[str], key: Sequence[str]) -> tuple[list[str], tuple[str | None, ...]]:
+def _split_types(
+    cells: list[str], key: Sequence[str], is_escaped: bool
+) -> tuple[list[str], tuple[str | None, ...]]:
     """Return the names without types, and the types. `size (M)` is just a name unless the key has a type too."""
-    found = [_TYPED.fullmatch(name) for name in names]
-    if key[0] in names if key else not all(found):
+    unescaped = list(map(unescape_formula, cells))
+    found = [_TYPED.fullmatch(name) for name in unescaped]
+    names = unescaped if is_escaped else cells
+    has_typed_key = bool(key) and key[0] not in names and any(each and each[1] == key[0] for each in found)
+    if not (has_typed_key if key else all(found)):
         return names, (None,) * len(names)
-    pairs = [(each[1], each[2]) if each else (name, None) for name, each in zip(names, found, strict=True)]
+    pairs = [
+        (each[1], each[2]) if each else (name, None) for name, each in zip(unescaped, found, strict=True)
+    ]
     return [name for name, _ in pairs], tuple(code for _, code in pairs)

@@ -1,12 +1,13 @@
-"""The flag `--types`: how it names columns, and the notes that suggest it.
+"""The types of CSV columns that nothing declares, and the flag `--types`.
 
+A column gets a type that is certain: all its cells are lists, maps or sets as AWS's console writes them, or numbers of
+which one has the console's apostrophe. Digits and `true` are often meant as text, so a note only suggests the flag.
 A suggestion must work when it is pasted. So a type is suggested only if every cell that the flag reaches has that type.
-Nothing is retyped without the flag, because digits are often meant as text.
 """
 
 import re
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 import attrs
@@ -14,8 +15,11 @@ import attrs
 from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.item_files.changes import listed
-from trinamo.item_files.csv_cells import likely_type
+from trinamo.item_files.csv_cells import likely_type, without_usual_numbers
 
+BY_CELL: Final = "*"
+"""In place of the type of a column that mixes lists, maps and sets."""
+_COLLECTIONS: Final = frozenset(("L", "M", "SS", "NS", BY_CELL))
 _ESCAPE: Final = re.compile(r"\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|U00(?:0[0-9a-f]|10)[0-9a-f]{4}|[nrt])")
 _SPECIAL: Final = re.compile(r"[,\\]|\A[ ~-]| \Z")
 """What `--types` or the parser of flags would interpret. An outer space would keep other headers from being trimmed."""
@@ -53,15 +57,32 @@ class ColumnTypes:
 
     file: str
     declared: list[tuple[str, str | None]]
-    """Each column, with the type that a key, the header or `--types` gives it."""
+    """Each column, with the type that a key, the header or `--types` gives it, or that is certain."""
     _likely: dict[str, str] = attrs.field(factory=dict, init=False)
+    _marked: set[str] = attrs.field(factory=set, init=False)
 
-    def observe(self, column: str, cell: str) -> None:
-        """Look at a cell of a column without a declared type."""
-        before = self._likely.get(column)
-        if before != "S" and cell not in ("", "null"):
-            code = likely_type(cell)
-            self._likely[column] = code if before in (None, code) else "S"
+    def observe(self, column: str, cells: Sequence[str]) -> None:
+        """Look at some cells of a column without a declared type."""
+        likely = self._likely.get(column)
+        if likely == "S":
+            return
+        for cell in set(without_usual_numbers(cells) if likely == "N" else cells).difference(("", "null")):
+            if (code := likely_type(cell)) != likely:
+                likely = code if likely is None else BY_CELL if {likely, code} <= _COLLECTIONS else "S"
+                self._likely[column] = likely
+                if likely == "S":
+                    return
+            if cell[0] == "'":
+                self._marked.add(column)
+
+    def settle(self, key: Collection[str], doubtful: Collection[str]) -> None:
+        """Declare the types that are certain, after the last cell. A key or a doubtful number gets no suggestion."""
+        for at, (column, _) in enumerate(self.declared):
+            code = self._likely.get(column)
+            if (code == "N" and column in self._marked) or (code in _COLLECTIONS and column not in key):
+                self.declared[at] = column, self._likely.pop(column)
+            elif code is not None and (column in key or column in doubtful):
+                self._likely[column] = "S"
 
     def has(self, column: str) -> bool:
         return any(name == column for name, _ in self.declared)

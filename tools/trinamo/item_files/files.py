@@ -3,12 +3,14 @@
 import codecs
 import io
 import os
+import pickle
 import stat
 import sys
-from collections.abc import Callable, Iterator
+import tempfile
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, Any, Final, TypeVar
 
 from trinamo.base.text import wrong_byte
 from trinamo.formats import compression
@@ -17,7 +19,9 @@ from trinamo.formats.streams import peek, pieces_of
 from trinamo.item_files.changes import ReadOptions
 
 Advance = Callable[[int], None]
+T = TypeVar("T")
 
+_SPOOLED_IN_MEMORY: Final = 1 << 20
 BYTE_ORDER_MARK: Final = "\ufeff"
 """Readers remove it from the text, because a codec that `--encoding` names may keep it."""
 
@@ -75,6 +79,24 @@ def not_text(error: UnicodeError, name: str, line: int, form: str, options: Read
     is_import = options.table is not None  # `item transact` has no such flag
     other = f", or name its encoding with {options.flag('--encoding')}" if is_import else ""
     return InvalidFile(f"{name}: {cause}: save the file as {form}{other}")
+
+
+@contextmanager
+def spooled(values: Iterable[T]) -> Iterator[Iterator[T]]:
+    """Take all values, and then give them again. Most wait in a temporary file. Raises `FileError`."""
+    with tempfile.SpooledTemporaryFile(_SPOOLED_IN_MEMORY) as file:
+        count = 0
+        for value in values:
+            try:
+                file.write(pickle.dumps(value))
+                file.flush()
+            except OSError as error:
+                with suppress(OSError):  # it would fail again, and hide this error
+                    file.close()
+                raise FileError(f"a temporary file in {tempfile.gettempdir()}: {error.strerror}") from None
+            count += 1
+        file.seek(0)
+        yield (pickle.load(file) for _ in range(count))
 
 
 @contextmanager

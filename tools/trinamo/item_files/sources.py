@@ -46,7 +46,9 @@ def check_options(kind: str, dialect: Dialect, *, plain: bool) -> None:
     if plain and kind in ("csv", "ion"):
         raise WrongOptions("--plain applies only to JSON")
     if dialect != Dialect() and kind != "csv":
-        raise WrongOptions("--types, --delimiter, --empty-strings and --escape-formulas apply only to CSV")
+        raise WrongOptions(
+            "--types, --delimiter, --empty-strings, --escape-formulas and --raw apply only to CSV"
+        )
 
 
 def read_path(
