@@ -74,7 +74,7 @@ def loaded_server() -> Iterator[Server]:
     with serving() as running, pytest.MonkeyPatch.context() as patch:
         use_server(running, patch)
         ended = run_in_process("import", "airports", str(AIRPORTS), "--create", "state,iata")
-        assert ended.stderr.endswith("add --types latitude=N,longitude=N\n")
+        assert ended.stderr.endswith("add --replace --types latitude=N,longitude=N\n")
         assert json.loads(ended.stdout) == {"table": "airports", "items": 3376}
         output_of("table", "create", "orders", "id")
         yield running
@@ -387,7 +387,7 @@ def test_key_columns_get_their_type_from_the_table(cluster: Server, tmp_path: Pa
     path.write_text("id,n\n1,2\n")
     ended = run_in_process("import", "numbers", str(path), "--create", "id:N")
     assert ended.status == 0
-    assert ended.stderr.endswith("were imported as strings; to change that, add --types n=N\n")
+    assert ended.stderr.endswith("were imported as strings; to change that, add --replace --types n=N\n")
     assert items(cluster, "numbers") == [{"id": {"N": "1"}, "n": {"S": "2"}}]
 
 

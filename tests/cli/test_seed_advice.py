@@ -233,8 +233,9 @@ def test_a_buffer_of_node_is_binary_and_an_exported_map_stays_a_map():
 
 
 def test_a_large_row_that_a_later_one_replaces_stops_nothing():
-    Path("pets.csv").write_text(LARGE + "2,short\n")
-    assert len(items_of("--init", "pets.csv")["pets"]) == 2
+    Path("pets.csv").write_text(LARGE)
+    Path("later.csv").write_text("pet,story\n2,short\n")
+    assert len(items_of("--init", "pets.csv", "--init", "pets=later.csv")["pets"]) == 2
 
 
 @pytest.mark.slow

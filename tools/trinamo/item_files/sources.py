@@ -11,7 +11,7 @@ from trinamo.formats.ion_binary import BINARY_ION
 from trinamo.formats.streams import peek
 from trinamo.item_files.changes import Change, ReadOptions, WrongOptions, choose_table, listed
 from trinamo.item_files.csv_files import Dialect, read_csv
-from trinamo.item_files.csv_types import ColumnTypes
+from trinamo.item_files.csv_types import ColumnTypes, types_flag
 from trinamo.item_files.files import BYTE_ORDER_MARK, Advance, reading
 from trinamo.item_files.ion_files import read_ion
 from trinamo.item_files.json_files import read_json
@@ -71,7 +71,9 @@ def read_path(
         return column if all(each.has(column) and each.allows(column, code) for each in seen) else None
 
     for each in seen:
-        for note in each.notes(name_for):
+        for note in each.notes(
+            name_for, lambda types: f"--replace {types_flag(types)}"
+        ):  # the strings are stored
             options.warn(note)
 
 
