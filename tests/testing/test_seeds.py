@@ -96,7 +96,7 @@ def test_a_rejected_item_names_its_seed(cluster):
         "GlobalSecondaryIndexes": [index | {"KeySchema": [{"AttributeName": "farm", "KeyType": "HASH"}]}],
     }
     Path("a.json").write_text('[{"id": "assam", "farm": null}]')
-    with pytest.raises(ValueError, match=r"^a\.json: .*item 1, attribute farm"):
+    with pytest.raises(ValueError, match=r"^a\.json:1, item 1: the key farm is of type NULL"):
         cluster.load(table, "teas=a.json")
 
 
