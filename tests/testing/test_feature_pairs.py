@@ -77,7 +77,7 @@ import pytest
 
 @pytest.fixture(scope="module", autouse=True)
 def flaky(dynamodb_module):
-    dynamodb_module.faults.throttle(probability=0.1, table="other")
+    dynamodb_module.faults.throttle(probability=0.1, operation="Scan")
 
 @pytest.mark.parametrize("name", ["early", "late"])
 def test_faults(dynamodb_faults, name):

@@ -65,8 +65,8 @@ async def test_own_cluster(name):
         await cluster.request("CreateTable", table("own", StreamSpecification=ON))
 
 def test_faults(dynamodb_faults):
-    dynamodb_faults.lost_answer(table="Seats")
-    dynamodb_faults.index_lag(table="Seats", lag_ms=5)
+    dynamodb_faults.lost_answer(table="seats")
+    dynamodb_faults.index_lag(table="seats", lag_ms=5)
 
 def test_last(dynamodb_cluster, db):
     dynamodb_cluster.trigger("last", handler)
@@ -79,8 +79,8 @@ def test_only_those_without_a_table_or_stream_are_named(tmp_path):
     printed = pytest_run(tmp_path)
     assert "16 passed" in printed, printed
     assert [line.removeprefix("trinamo: ") for line in printed.splitlines() if "test_a.py::" in line] == [
-        "index_lag(lag_ms=5, table='Seats') matched nothing in test_a.py::test_faults.",
-        "lost_answer(table='Seats') matched nothing in test_a.py::test_faults.",
+        "index_lag(lag_ms=5, table='seats') matched nothing in test_a.py::test_faults.",
+        "lost_answer(table='seats') matched nothing in test_a.py::test_faults.",
         "trigger('Seats') found no such table in test_a.py::test_misspelled.",
         "trigger('owl') found no such table in test_a.py::test_own_cluster[owl].",
         "trigger('plain') found no enabled stream on its table in test_a.py::test_created_without_a_stream.",

@@ -1,3 +1,4 @@
+import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { faults, usage } from "trinamo";
 import { add, db, ids } from "../src/notes";
 
@@ -34,6 +35,12 @@ test("a fault ends when it is removed, and with its test", async () => {
 
 test("the server takes every fault", async () => {
   const table = "other";
+  await new DynamoDB().createTable({
+    TableName: table,
+    KeySchema: [{ AttributeName: "id", KeyType: "HASH" }],
+    AttributeDefinitions: [{ AttributeName: "id", AttributeType: "S" }],
+    BillingMode: "PAY_PER_REQUEST",
+  });
   await Promise.all([faults.dropReply({ table }), faults.transactionConflict({ table }), faults.unprocessed({ table })]);
   await Promise.all([faults.shortPages({ table, items: 1 }), faults.staleReads({ table, lagMs: 1 })]);
   await Promise.all([faults.indexLag({ table: "notes", lagMs: 1 }), faults.delay({ table, ms: 1 })]);
