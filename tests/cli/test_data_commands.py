@@ -496,8 +496,8 @@ def test_a_server_that_is_not_dynamodb_is_an_error(cluster: Server) -> None:
 
 @contextmanager
 def serving_text(text: bytes) -> Iterator[str]:
-    """A web server that answers one request with `text`."""
-    answer = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(text), text)
+    """A web server that answers every request with `text`."""
+    answer = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%b" % (len(text), text)
 
     class Answer(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -505,10 +505,13 @@ def serving_text(text: bytes) -> Iterator[str]:
             self.wfile.write(answer)
 
     with socketserver.TCPServer(("127.0.0.1", 0), Answer) as server:
-        thread = threading.Thread(target=server.handle_request)
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
-        yield f"http://127.0.0.1:{server.server_address[1]}"
-        thread.join()
+        try:
+            yield f"http://127.0.0.1:{server.server_address[1]}"
+        finally:
+            server.shutdown()
+            thread.join()
 
 
 @pytest.mark.slow
