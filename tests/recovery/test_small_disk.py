@@ -146,4 +146,5 @@ def test_after_the_last_byte_was_taken_a_little_space_is_enough_to_delete(disk):
             wait_until(has_failed, "a log writer fails", SECONDS_MAX)
             other.truncate(other.tell() - DISK_SIZE // 8)
         wait_until(lambda: not error_of(client.delete_table, TableName="large"), "it is deleted", SECONDS_MAX)
-        wait_for_writes(server, disk, DISK_SIZE // 3)
+        left = DISK_SIZE - (disk.outside / "other").stat().st_size
+        wait_for_writes(server, disk, left * 3 // 4)
