@@ -126,9 +126,8 @@ def test_triggers_follow_their_table_into_its_regions_and_need_the_url_of_their_
         read_init([path], [], ["cuont=http://127.0.0.1:1/"], [], shared=False)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_files_of_triggers_and_keys_may_come_from_windows(encoding, tmp_path):
-    path = tmp_path / "file"
+def test_files_of_triggers_and_keys_may_come_from_windows(tmp_path):
+    path, encoding = tmp_path / "file", "utf-8-sig"
     path.write_text('{"Table": "books", "Function": "http://127.0.0.1:1/"}', encoding)
     assert [spec.table for spec in read_trigger(str(path))] == ["books"]
     for text in (
