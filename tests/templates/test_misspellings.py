@@ -173,6 +173,7 @@ MODULE = (
         (hcl('sort_key = "year"'), "main.tf:1: sort_key is not a setting here: write range_key"),
         (hcl("time_to_live {\nenabled = true\n}"), "write ttl"),
         (hcl('ttl {\nenable = true\nattribute_name = "due"\n}'), "write enabled"),
+        (hcl("ttl {\nenabled = true\n}"), "attribute_name"),
         (hcl("streams_enabled = true"), "write stream_enabled"),
         (hcl('name = "maps"'), "main.tf:2: name is repeated in line 3"),
         ('resource "aws_dynamodb_table" "t" {\nname = "books"\npartition_key = "a"\n}', "write hash_key"),

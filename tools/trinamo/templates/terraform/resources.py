@@ -156,8 +156,8 @@ def _needed(table: Arguments) -> Request:
             "StreamViewType": needed(table, "stream_view_type"),
         }
     ttl = first_block(table, "ttl")
-    if is_on(ttl, "enabled") and _get(ttl, "attribute_name"):
-        request[TIME_TO_LIVE] = {"Enabled": True, "AttributeName": _get(ttl, "attribute_name")}
+    if is_on(ttl, "enabled"):
+        request[TIME_TO_LIVE] = {"Enabled": True, "AttributeName": needed(ttl, "attribute_name")}
     return request
 
 
