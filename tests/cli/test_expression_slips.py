@@ -215,7 +215,15 @@ def test_a_filter_accepts_an_attribute_that_only_a_late_item_has():
     output_of("import", "loans", "-", "--plain", stdin=json.dumps(loans).encode())
     command = "query", "loans", "id = 'a'", "--select", "day", "--consistent", "--filter"
     assert output_of(*command, "fee = paid") == ['{"day": 149}']
-    assert "no item has" in error_of(*command, "fee = payed", status=1)
+    assert "no item that was read has" in error_of(*command, "fee = payed", status=1)
+
+
+@pytest.mark.slow
+def test_a_filter_accepts_an_attribute_that_only_another_partition_key_has():
+    output_of("table", "create", "fines", "id")
+    for item in '{"id": "b", "fee": 2, "waived": 1}', '{"id": "c", "fee": 2}':
+        output_of("item", "put", "fines", item)
+    assert output_of("query", "fines", "id = 'c'", "--consistent", "--filter", "fee > waived") == []
 
 
 @pytest.mark.parametrize(
