@@ -54,8 +54,9 @@ NEW = [{"sku": {"S": f"new{number}"}} for number in range(110)]  # more than one
         ({"sku": TEA["sku"], "origin": {"S": "Assam"}}, "remove price, tags from"),
         (TEA | {"price": {"N": "5"}, "tags": {"SS": ["loose", "green"]}}, "change price in"),
         (TEA | {"origin": {"S": "Assam"}}, "change origin in"),
+        (TEA | {"price": {"S": TEA["price"]["N"]}}, "change price from N to S in"),
     ],
-    ids=["fewer attributes", "another value", "more attributes"],
+    ids=["fewer attributes", "another value", "more attributes", "another type"],
 )
 def test_a_stored_item_changes_only_with_replace(item, effect):
     assert refusal([*NEW, item]) == (
