@@ -143,6 +143,15 @@ def column(*cells: str, **options: Any) -> list[Any]:
     return [item.get("c") for item in read("id,c\n" + "".join(f'k,"{cell}"\n' for cell in quoted), **options)]
 
 
+def test_empty_brackets_alone_may_be_text() -> None:
+    assert rows(b"id,cart,both\nx,[],[]\ny,[],{}\n", id="S")[1] == {
+        "id": {"S": "y"},
+        "cart": {"S": "[]"},
+        "both": {"S": "{}"},
+    }
+    assert rows(b'id,cart\nx,[]\ny,"[{""S"":""tea""}]"\n', id="S")[0]["cart"] == {"L": []}
+
+
 def test_a_column_gets_the_type_that_is_certain() -> None:
     assert column("7", "", "null", "'-2.5") == [{"N": "7"}, None, {"NULL": True}, {"N": "-2.5"}]
     assert column('[{"N":"1"}]', "{}", '{"a","b"}') == [{"L": [{"N": "1"}]}, {"M": {}}, {"SS": ["a", "b"]}]
@@ -205,7 +214,7 @@ def test_the_name_of_the_key_is_a_usual_value() -> None:
         ("Order,id\nid,town\nx,Ulm\n", "f:2: both this row and line 1 name the key id"),
         ("fr,French\nid,Indonesian\n", "f:1: this row is above the header in line 2, but may be an item"),
         ("id,town,\nx,Ulm, Donau\n", "f:2: ' Donau' is in column 3, which has no name"),
-        (",id\n0,x\n17,y\n", "f:3: '17' is in column 1, which has no name"),
+        (",id\n0,x\n17,y\n", "f:3: '17' is in column 1, which has no name: .*index=False"),
     ],
 )
 def test_a_row_that_may_be_a_header_or_would_lose_a_value_is_an_error(text: str, reason: str) -> None:

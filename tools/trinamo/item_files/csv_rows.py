@@ -130,9 +130,12 @@ class _RowChecks:
             if at == 0 and row[0] in self._next_counts:  # pandas and R number the rows
                 self._next_counts = (str(int(row[0]) + 1),)
             elif row[at].strip():
+                other = (
+                    "put a value that contains the delimiter in quotes" if at else "give pandas index=False"
+                )
                 raise InvalidFile(
                     f"{self._name}:{line}: {row[at][:40]!r} is in column {at + 1}, which has no name:"
-                    " name or remove the column, or put a value that contains the delimiter in quotes"
+                    f" name or remove the column, or {other}"
                 )
         self._is_first = False
         return True

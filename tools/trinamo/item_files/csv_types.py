@@ -60,6 +60,7 @@ class ColumnTypes:
     """Each column, with the type that a key, the header or `--types` gives it, or that is certain."""
     _likely: dict[str, str] = attrs.field(factory=dict, init=False)
     _marked: set[str] = attrs.field(factory=set, init=False)
+    """The columns with a cell that only the console writes. Any JSON text may be `[]`."""
 
     def observe(self, column: str, cells: Sequence[str]) -> None:
         """Look at some cells of a column without a declared type."""
@@ -72,16 +73,16 @@ class ColumnTypes:
                 self._likely[column] = likely
                 if likely == "S":
                     return
-            if cell[0] == "'":
+            if cell[0] == "'" or (code in _COLLECTIONS and cell not in ("[]", "{}")):
                 self._marked.add(column)
 
     def settle(self, key: Collection[str], doubtful: Collection[str]) -> None:
         """Declare the types that are certain, after the last cell. A key or a doubtful number gets no suggestion."""
         for at, (column, _) in enumerate(self.declared):
             code = self._likely.get(column)
-            if (code == "N" and column in self._marked) or (code in _COLLECTIONS and column not in key):
+            if column in self._marked and (code == "N" or (code in _COLLECTIONS and column not in key)):
                 self.declared[at] = column, self._likely.pop(column)
-            elif code is not None and (column in key or column in doubtful):
+            elif code is not None and (column in key or column in doubtful or code == BY_CELL):
                 self._likely[column] = "S"
 
     def has(self, column: str) -> bool:
