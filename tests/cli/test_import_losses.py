@@ -260,6 +260,7 @@ def test_an_import_that_is_interrupted_while_it_reads_writes_nothing():
         process.stdin.write("\n".join(lines))
         process.stdin.flush()  # it stays open, so the import cannot end
         process.send_signal(signal.SIGINT)
+        process.stdin.close()  # Ctrl-C also ends the writer, and Python may see the signal only after its read
         assert process.wait(60) == 130
         assert "trinamo: interrupted; nothing was imported\n" in process.stderr.read()
     assert stored() == [MATE, TEA]
