@@ -9,6 +9,7 @@ import signal
 import pytest
 
 from cli.office_project import Office
+from trinamo.base.release import RELEASE
 
 pytestmark = pytest.mark.slow
 
@@ -82,7 +83,9 @@ def test_a_handover_without_a_result_is_explained_and_skips_calls_with_effects(o
 
 def test_a_test_that_fails_only_in_the_handover_is_named(office):
     told = {"problems": ["a worker died"], "failures": {"a.py::other": "KeyError"}}
-    result = json.dumps({"findings": [], "mocking": [], "coverage": {"skipped": {}}, **told})
+    result = json.dumps(
+        {"version": RELEASE, "findings": [], "mocking": [], "coverage": {"skipped": {}}, **told}
+    )
     flags = [*RACE, "--chaos-allow-effects", "--chaos-runs=2"]
     office.run(flags, ["a.py::fails", "a.py::hands_over"], repeats=False, RESULT=result)
     named = (
@@ -104,7 +107,8 @@ def test_a_failed_handover_of_mocked_tests_is_not_blamed_on_an_endpoint(office):
 
 @pytest.mark.parametrize("others", [[], ["a.py::fails"]])
 def test_an_error_in_chaos_comes_with_the_summary_and_the_ordinary_status(office, others):
-    office.run([*RACE, "--html=report.html"], [*others, "a.py::hands_over"], repeats=False, RESULT="{}")
+    result = json.dumps({"version": RELEASE})
+    office.run([*RACE, "--html=report.html"], [*others, "a.py::hands_over"], repeats=False, RESULT=result)
     assert office.status == 1
     assert ("error: the command exited with status 1" in office.stderr) == bool(others)
     assert "error: chaos itself failed; please report this: KeyError('findings') at" in office.stderr
