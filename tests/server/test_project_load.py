@@ -200,7 +200,7 @@ async def test_a_completion_that_cannot_succeed_keeps_the_table(directory):
         seed([{"pk": {"S": "k00"}}, {"pk": {"S": "new"}, "n": {"N": "x"}}])
         with pytest.raises(ValueError, match="item 2, attribute n"):
             await db.start(*SEEDED)
-        seed(KeySchema=keys("g"))
+        seed([{"pk": {"S": pk}, "g": {"S": pk}} for pk in SEEDS], KeySchema=keys("g"))
         assert "is incomplete" in await db.start(*SEEDED)
         assert len(await db.items("tab")) == 25
 
