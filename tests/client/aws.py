@@ -5,6 +5,7 @@ botocore checks the signature: it signs the received request again with the secr
 
 import hashlib
 import json
+import os
 import re
 import ssl
 import threading
@@ -185,3 +186,10 @@ def serving_aws(tls: ssl.SSLContext | None = None) -> Iterator[Aws]:
         finally:
             server.shutdown()
             thread.join()
+
+
+def allow_instance_metadata(monkeypatch: Any) -> None:
+    """Let botocore ask the instance's endpoint, as `dynamodb_real_credentials` does. That endpoint must be a mock."""
+    assert os.environ["AWS_EC2_METADATA_SERVICE_ENDPOINT"].startswith("http://127.0.0.1:")
+    monkeypatch.delenv("AWS_EC2_METADATA_DISABLED")
+    monkeypatch.setattr("trinamo.testing.routing.credentials.are_hidden", lambda: False)

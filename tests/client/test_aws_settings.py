@@ -13,7 +13,7 @@ import botocore.exceptions
 import botocore.session
 import pytest
 
-from client.aws import Aws
+from client.aws import Aws, allow_instance_metadata
 from trinamo.client import ClientError, NoCredentials, SystemEnvironment, connect
 from trinamo.client.aws.settings import warn_once
 
@@ -134,7 +134,7 @@ def play(monkeypatch, tmp_path, _environment):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Endpoint) as server:
         server.url = f"http://127.0.0.1:{server.server_port}"
         monkeypatch.setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.url)
-        monkeypatch.delenv("AWS_EC2_METADATA_DISABLED")
+        allow_instance_metadata(monkeypatch)
         monkeypatch.setenv("AWS_ENDPOINT_URL", server.url)
         monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
         monkeypatch.setattr("botocore.endpoint.time", SimpleNamespace(sleep=lambda _: None))

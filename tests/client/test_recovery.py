@@ -13,6 +13,7 @@ import botocore.session
 import botocore.utils
 import pytest
 
+from client.aws import allow_instance_metadata
 from trinamo.client import Add, Attr, ClientError, Policy, Set, SystemEnvironment, connect
 
 ATTEMPTS = 3
@@ -267,7 +268,7 @@ def botocore_outcome(operation, loader):
 def test_the_client_recovers_like_botocore_or_has_a_reason(service, loader, monkeypatch, case):
     if case.instance_attempts:  # the instance's endpoint is `service`
         monkeypatch.delenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")
-        monkeypatch.delenv("AWS_EC2_METADATA_DISABLED")
+        allow_instance_metadata(monkeypatch)
         monkeypatch.setenv("AWS_METADATA_SERVICE_NUM_ATTEMPTS", str(case.instance_attempts))
     operation, call = CALLS[case.call]
     script = service.play(case.responses, case.credentials)
