@@ -1,5 +1,6 @@
 """Evaluation of conditions."""
 
+import cProfile
 from typing import Any
 
 import pytest
@@ -169,3 +170,25 @@ def test_one_text_can_have_different_names_and_values() -> None:
 def test_order_of_strings_is_that_of_their_bytes_not_of_utf_16() -> None:
     above = compile_condition("a > :v", None, {":v": {"S": "\uffee"}})
     assert above({"a": {"S": "😀"}})  # its first UTF-16 code unit is d83d
+
+
+def among(path: str, candidates: list[dict[str, Any]]) -> Any:
+    values = read_attributes({f":v{at}": each for at, each in enumerate(candidates)}).tree
+    return compile_condition(f"{path} IN ({', '.join(values)})", None, values)
+
+
+@pytest.mark.parametrize("name", ["txt", "num", "bin_", "flag", "nothing", "primes"])
+def test_a_long_in_list_matches_only_a_value_of_the_same_type(name: str) -> None:
+    others = [{"S": "5"}, {"N": "1"}, {"S": "AP8Q"}, {"BOOL": False}, {"SS": ["2", "3", "5"]}, {"L": []}]
+    assert among(name, [*others, ITEM[name]])(ITEM)
+    assert not among(name, others)(ITEM)
+    assert not among("gone", [*others, ITEM[name]])(ITEM)
+
+
+def test_in_makes_no_call_for_each_candidate() -> None:
+    def calls(count: int) -> int:
+        condition, profile = among("pk", [{"S": str(each)} for each in range(count)]), cProfile.Profile()
+        assert not profile.runcall(condition, ITEM)
+        return sum(each.callcount for each in profile.getstats())
+
+    assert calls(100) == calls(10)

@@ -8,6 +8,7 @@ which is true unless both sides have equal values. Unlike in SQL, there is no th
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from operator import itemgetter
 from typing import Final, TypeAlias
 
 from trinamo.expressions.comparisons import (
@@ -90,8 +91,7 @@ def _predicate(tree: ConditionTree, names: Names, comparisons: Comparisons) -> P
                 operand(tree.operand, names), operand(tree.lower, names), operand(tree.upper, names)
             )
         case In():
-            candidates = [operand(candidate, names) for candidate in tree.candidates]
-            return _in(operand(tree.operand, names), candidates, comparisons)
+            return _in(tree, names, comparisons)
         case FunctionCall():
             return _call(tree, names, comparisons)
 
@@ -183,8 +183,23 @@ def _between(middle: Operand, lower: Operand, upper: Operand) -> Predicate:
     return lambda item, values: not_below(item, values) and not_above(item, values)
 
 
-def _in(sought: Operand, candidates: Sequence[Operand], comparisons: Comparisons) -> Predicate:
-    return _any([_equal(sought, candidate, comparisons) for candidate in candidates])
+def _in(tree: In, names: Names, comparisons: Comparisons) -> Predicate:
+    sought = operand(tree.operand, names)
+    one_by_one = _any([_equal(sought, operand(each, names), comparisons) for each in tree.candidates])
+    placeholders = [each.placeholder for each in tree.candidates if isinstance(each, Value)]
+    if not 1 < len(placeholders) == len(tree.candidates):
+        return one_by_one
+    candidates = itemgetter(*placeholders)
+
+    def holds(item: Item, values: Values) -> bool:
+        value = sought(item, values)
+        if value is None:
+            return False
+        if type_of(value) in _COLLECTIONS:  # their comparisons may take long, so they must be remembered
+            return one_by_one(item, values)
+        return value in candidates(values)
+
+    return holds
 
 
 # --- functions
