@@ -596,6 +596,30 @@ print(*sorted(sys.modules))
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("words", "unnecessary"),
+    [
+        ("import orders items.jsonl", {"trio", "trinamo.copying"}),
+        ("export orders -", {"trio", "trinamo.copying"}),
+        ("copy URL URL --table orders=copied", set()),
+    ],
+)
+def test_commands_that_move_items_load_no_reader_of_templates(
+    cluster: Server, tmp_path: Path, words: str, unnecessary: set[str]
+) -> None:
+    output_of("table", "create", "orders", "id")
+    (tmp_path / "items.jsonl").write_text('{"id": {"S": "a"}}\n', encoding="utf-8")
+    script = "import sys; from trinamo.cli.main import run; assert not run(sys.argv[1:]); print(*sys.modules)"
+    command = [sys.executable, "-c", script, *words.replace("URL", cluster.url).split()]
+    ended = subprocess.run(
+        command, cwd=tmp_path, capture_output=True, text=True, timeout=SECONDS_MAX, check=True
+    )
+    shown = set(ended.stdout.split())
+    assert "trinamo.cli.main" in shown
+    assert not {"trinamo.templates", "trinamo.gateway.operations", *unnecessary} & shown
+
+
+@pytest.mark.slow
 def test_results_are_json_in_a_pipe(airports: Server) -> None:
     ended = call("query", "airports", 'state = "RI" AND iata = "PVD"', "--select", "iata, latitude")
     assert (ended.returncode, ended.stderr) == (0, "")

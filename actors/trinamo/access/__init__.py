@@ -9,6 +9,7 @@ Faults, chaos, advice, usage, the request log, authorization and the upstream al
     renaming     replaces the ARNs of tables in a request
     batches      splits and joins the parts of batches
     schemas      the keys and indexes in a DescribeTable response
+    creation     the CreateTable request for such a response
 
 It may import `base`, `wire`, `model`, `expressions` and `partiql`.
 """

@@ -1,8 +1,8 @@
 """Declarations in the JSON of DynamoDB's API: requests, descriptions of tables, and items."""
 
-from collections.abc import Mapping
 from typing import Any, Final
 
+from trinamo.access.creation import request_like
 from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import omission, unwatched
@@ -20,17 +20,6 @@ _STATUS: Final = (
     "AttributeType",  # of an attribute that only a deleted index had
 )
 """What AWS reports about a table, and nobody declares. It reports both throughputs in every billing mode."""
-_COPIED: Final = (
-    "TableName",
-    "AttributeDefinitions",
-    "KeySchema",
-    "BillingMode",
-    "StreamSpecification",
-    "DeletionProtectionEnabled",
-    "OnDemandThroughput",
-    "Tags",  # this and the next are in no description, unless somebody added them
-    TIME_TO_LIVE,
-)
 _NOT_DESCRIBED: Final = {
     *(Setting.TTL, Setting.RECOVERY, Setting.INSIGHTS, Setting.SCALING, *REPLICAS),
     *(Setting.TAG, Setting.STREAM_TAG, Setting.POLICY, Setting.STREAM_POLICY),
@@ -50,17 +39,6 @@ _OF_OTHER_REQUESTS: Final = {
     *("BillingMode", "ProvisionedThroughput", "OnDemandThroughput", "WarmThroughput"),
     *("DeletionProtectionEnabled", "SSESpecification", "TableClass"),
 }
-_INDEXES: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
-_COPIED_OF_INDEX: Final = (
-    "IndexName",
-    "KeySchema",
-    "Projection",
-    "OnDemandThroughput",
-    "VectorAttribute",
-    "SearchSchema",
-    "Dimensions",
-    "DistanceFunction",
-)
 
 
 def is_table(tree: Any) -> bool:
@@ -129,47 +107,6 @@ def region_of_arn(arn: Any) -> str | None:
     """Return the Region in an ARN. Other engines write `ddblocal` or a keyspace there."""
     parts = arn.split(":") if isinstance(arn, str) else []
     return parts[3] if len(parts) > 3 and parts[2] != "alternator" and "-" in parts[3] else None
-
-
-def request_like(described: Mapping[str, Any]) -> Request:
-    """Return the CreateTable request for a table with this description."""
-    request = {name: described[name] for name in _COPIED if described.get(name) is not None}
-    if mode := (described.get("BillingModeSummary") or {}).get("BillingMode"):
-        request["BillingMode"] = mode
-    if not _units(described):  # the summary is missing if a table was never changed
-        request.setdefault("BillingMode", "PAY_PER_REQUEST")
-    provisioned = request.get("BillingMode", "PROVISIONED") == "PROVISIONED"
-    request |= _units(described) if provisioned else {}
-    for kind in _INDEXES:
-        for index in described.get(kind) or ():
-            copy = {name: index[name] for name in _COPIED_OF_INDEX if index.get(name) is not None}
-            request.setdefault(kind, []).append(copy | (_units(index) if provisioned else {}))
-    keyed = [request, *(index for kind in _INDEXES for index in request.get(kind, ()))]
-    used = {
-        each["AttributeName"]
-        for part in keyed
-        for kind in ("KeySchema", "SearchSchema")
-        for each in part.get(kind, ())
-    }
-    if "AttributeDefinitions" in request:  # a description may still have those of a deleted index
-        request["AttributeDefinitions"] = [
-            each for each in request["AttributeDefinitions"] if each["AttributeName"] in used
-        ]
-    if table_class := (described.get("TableClassSummary") or {}).get("TableClass"):
-        request["TableClass"] = table_class
-    encryption = described.get("SSEDescription") or {}
-    if encryption.get("Status") == "ENABLED":
-        key = encryption.get("KMSMasterKeyArn")
-        request["SSESpecification"] = {"Enabled": True} | (
-            {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
-        )
-    return request
-
-
-def _units(described: Mapping[str, Any]) -> Request:
-    throughput = described.get("ProvisionedThroughput") or {}
-    units = {name: throughput.get(name) for name in ("ReadCapacityUnits", "WriteCapacityUnits")}
-    return {"ProvisionedThroughput": units} if any(units.values()) else {}
 
 
 def has_tables_or_items(tree: Request) -> bool:
