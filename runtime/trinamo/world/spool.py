@@ -53,6 +53,14 @@ class Spool:
             start += _LENGTH_SIZE + len(record)
             yield record
 
+    def positions(self, start: int, end: int) -> Iterator[int]:
+        """Yield the position of each record between two positions, without reading it. Raises `StorageError`."""
+        while start < end:
+            yield start
+            with _as_storage_error("read"):
+                self._file.seek(start)
+                start += _LENGTH_SIZE + int.from_bytes(self._file.read(_LENGTH_SIZE))
+
 
 def _discard(file: IO[bytes]) -> None:
     with suppress(OSError):  # closing repeats a flush that has failed

@@ -5,21 +5,18 @@ backups and their targets of auto scaling. Checkpoints share the `Saved` of a na
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Final
 
 import attrs
 
 from trinamo.gateway.database import Put
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
-from trinamo.partition.state.stored import encode_value
+from trinamo.partition.state.stored import encode_value, item_of, size_of
 from trinamo.server.checkpoints.reverts import Mark
 from trinamo.server.checkpoints.seeds import Rows
-from trinamo.server.checkpoints.spooled_rows import RawRow, raw_rows
+from trinamo.server.checkpoints.spooled_rows import RawRow, SliceIndex, raw_rows
 from trinamo.server.checkpoints.stream_copies import StreamCopy
 from trinamo.supervisor.tables.table_snapshots import SavedTable
-
-COPY_SIZE_MAX: Final = 16 << 20  # a revert searches the copy without a pause
 
 Written = frozenset[bytes] | None
 """The keys that were written in a table, even if their items stayed the same. None means that the table is new."""
@@ -42,13 +39,16 @@ class Saved:
     name: str = ""
     table_ids: Collection[str] = ()
     """The name and the IDs of the tables that last had this state. A restore gives them new IDs."""
+    _indexes: dict[TableAddress, SliceIndex] = attrs.field(factory=dict, init=False)
 
     def rows(self, table: TableAddress, keys: Collection[bytes]) -> Rows | None:
-        """Return at least the saved items with these keys, or None if that would take long."""
-        for copy in self.copies or ():
-            if copy.record.address == table and copy.end - copy.start <= COPY_SIZE_MAX:
-                return {row.key: Put(row.key, row.item, row.size) for row in copy.rows() if row.key in keys}
-        return self.initial_rows.get(table)
+        """Return at least the saved items with these keys, or None if the table is not saved. It must not be global."""
+        if (copy := self.copy_at(table)) is None:
+            return self.initial_rows.get(table)
+        if table not in self._indexes:
+            self._indexes[table] = SliceIndex(copy)
+        found = self._indexes[table].rows_with(keys)
+        return {key: Put(key, item_of(value), size_of(value)) for key, value in found}
 
     def copy_at(self, table: TableAddress) -> SavedTable | None:
         return next((copy for copy in self.copies or () if copy.record.address == table), None)

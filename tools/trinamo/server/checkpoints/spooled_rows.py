@@ -9,7 +9,8 @@ apart:
 
 import heapq
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from bisect import bisect_left
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from operator import itemgetter
 from typing import Any
@@ -30,6 +31,32 @@ RawRow = Sequence[Any]
 def raw_rows(copy: SavedTable) -> Iterator[RawRow]:
     for slice_ in copy.spool.read(copy.start, copy.end):
         yield from cbor2.loads(slice_)
+
+
+class SliceIndex:
+    """Finds rows of a copy by bisection, so that only a few slices are decoded. Raises `StorageError`."""
+
+    def __init__(self, copy: SavedTable) -> None:
+        self._copy = copy
+        self._positions = list(copy.spool.positions(copy.start, copy.end))
+        self._last_keys: dict[int, bytes] = {}
+
+    def rows_with(self, keys: Collection[bytes]) -> Iterator[RawRow]:
+        """Yield the rows that have one of these keys."""
+        numbers = range(len(self._positions))
+        for number in {bisect_left(numbers, key, key=self._last_key) for key in keys} - {len(numbers)}:
+            yield from (row for row in self._slice(number) if row[0] in keys)
+
+    def _last_key(self, number: int) -> bytes:
+        """Return the greatest key up to the end of a slice. The slice of an empty partition has no rows."""
+        if number not in self._last_keys:
+            slices = filter(None, map(self._slice, range(number, -1, -1)))
+            self._last_keys[number] = next((rows[-1][0] for rows in slices), b"")
+        return self._last_keys[number]
+
+    def _slice(self, number: int) -> Sequence[RawRow]:
+        rows: list[RawRow] = cbor2.loads(next(self._copy.spool.read(self._positions[number], self._copy.end)))
+        return rows
 
 
 def item_in(row: RawRow) -> bytes | None:
