@@ -32,7 +32,7 @@ def test_pasted_commands_leave_the_default_server_alone(cluster):
 
         assert "If the server is in a container, run it there." in server.complaints()
         summary = paste(server.complaints(), "reset")
-        assert f"{server.url}: all tables, backups, snapshots" in summary
+        assert f"{server.url}: all tables, backups, unnamed snapshots" in summary
         assert "pets (us-east-1)" in summary
         assert "fido" in shown("scan", "pets", *there)
         paste(run_in_process("reset", *there).stderr, "reset")

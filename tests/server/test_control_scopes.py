@@ -73,6 +73,7 @@ ROUTES = {
     "GET permissions": Entry(OWN, f"permissions?account={OWNER}", shows=True),
     "POST split": Entry(OWN, "split", {"table": "ledgers", "key": KEY}),
     "POST snapshot": Entry(OWN, "snapshot", {"account": OWNER}),
+    "GET snapshot": Entry(OWN, "snapshot", shows=True),
     "POST restore": Entry(OWN, "restore", {"id": "SNAPSHOT"}),
     "DELETE snapshot/{id}": Entry(OWN, "snapshot/SNAPSHOT"),
     "POST runs": Entry(OWN, "runs", {"key": OWNER}),
@@ -182,6 +183,7 @@ class Server:
         recovery = {"PointInTimeRecoveryEnabled": True}
         await db.UpdateContinuousBackups(TableName="ledgers", PointInTimeRecoverySpecification=recovery)
         await db.back_up("ledgers")
+        await perform("POST", "snapshot", {"account": OWNER, "name": "ledgers"})
         self.snapshot = (await perform("POST", "snapshot", {"account": OWNER}))["id"]
         await db.GetItem(TableName="ledgers", Key=KEY)
         await db.PutItem(TableName="ledgers", Item=KEY | {"n": {"N": "1"}})

@@ -25,18 +25,30 @@ async def replace_targets(
     """Replace the targets of the chosen tables by copies, which act on the tables that have their names now. Raises operating errors."""
 
     def decide(_: Counters, tables: Tables) -> CatalogChange | None:
-        new = {
-            each.key: attrs.evolve(
-                _not_after(each, now), table_id=table.table_id if table and each.table_id else ""
-            )
-            for each in copies
-            for table in [tables.get(each.key.table)]
-        }
-        removed = [target_key(key) for key in catalog.view.targets if chosen(key.table) and key not in new]
-        return CatalogChange([], removed, targets=list(new.values())) if new or removed else None
+        change = targets_replaced(catalog.view, chosen, copies, now, tables)
+        return change if change.targets or change.removed else None
 
     if copies or catalog.view.targets:  # the caller has just read the catalog
         await catalog.change(decide)
+
+
+def targets_replaced(
+    view: CatalogView,
+    chosen: Callable[[TableAddress], bool],
+    copies: Sequence[ScalableTarget],
+    now: float,
+    tables: Tables,
+) -> CatalogChange:
+    """Return the change of `replace_targets`, for a catalog with these tables."""
+    new = {
+        each.key: attrs.evolve(
+            _not_after(each, now), table_id=table.table_id if table and each.table_id else ""
+        )
+        for each in copies
+        for table in [tables.get(each.key.table)]
+    }
+    removed = [target_key(key) for key in view.targets if chosen(key.table) and key not in new]
+    return CatalogChange([], removed, targets=list(new.values()))
 
 
 def _not_after(target: ScalableTarget, now: float) -> ScalableTarget:

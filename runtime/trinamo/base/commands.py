@@ -7,7 +7,7 @@ import attrs
 
 from trinamo.base.shell import command_line
 
-DELETED_BY_RESET: Final = "all tables, backups, snapshots, sandboxes, faults, issued keys and usage"
+DELETED_BY_RESET: Final = "all tables, backups, unnamed snapshots, sandboxes, faults, issued keys and usage"
 
 
 @attrs.frozen

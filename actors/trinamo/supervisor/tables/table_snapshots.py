@@ -217,11 +217,13 @@ async def restore_snapshot(
     attempted: set[str] | None = None,
     *,
     keeps_splits: bool = False,
+    targets: Callable[[Tables], CatalogChange] = lambda _: CatalogChange([], []),
 ) -> None:
     """Replace the chosen tables with the copies, which get empty streams. Those of `same_streams` keep their ARNs.
 
     Raises operating errors. Then no table was replaced. After `OutcomeUnknown`, either all or none were replaced.
     All attempts of one restore share the set `attempted`, which collects the ids of their tables. So only one takes effect.
+    `targets` gets the restored tables, and returns a change of scalable targets. That is committed with the replacement.
     """
     ids = set() if attempted is None else attempted
     if ids:
@@ -229,7 +231,8 @@ async def restore_snapshot(
         await catalog.remove(lambda record: record.is_restoring and record.table_id in ids)
         if not ids.isdisjoint(catalog.view.routes):
             return
-    await _Restore(catalog, router, copies, chosen, clock, same_streams).run(ids, keeps_splits=keeps_splits)
+    restore = _Restore(catalog, router, copies, chosen, clock, same_streams)
+    await restore.run(ids, targets, keeps_splits=keeps_splits)
 
 
 class _Restore:
@@ -260,7 +263,9 @@ class _Restore:
             group: RestoredGroup(catalog.placement.draw_id(), each) for group, each in members.items()
         }
 
-    async def run(self, attempted: set[str], *, keeps_splits: bool) -> None:
+    async def run(
+        self, attempted: set[str], targets: Callable[[Tables], CatalogChange], *, keeps_splits: bool
+    ) -> None:
         for group in self._groups.values():
             await group.move_back_to(int(self._now * 1e6))
         try:
@@ -270,7 +275,7 @@ class _Restore:
             await self._fill(hidden)
             await self._begin_consumers(hidden)
             await self._wait_for_histories()
-            await self._exchange({record.table_id for record in hidden})
+            await self._exchange({record.table_id for record in hidden}, targets)
         except BaseException:
             await self._remove_unfinished_tables()
             raise
@@ -370,7 +375,7 @@ class _Restore:
                 raise DeadlineExceeded("point-in-time recovery of the restored tables did not begin in time")
             await view.wait_change_until(self._clock, deadline)
 
-    async def _exchange(self, ids: set[str]) -> None:
+    async def _exchange(self, ids: set[str], targets: Callable[[Tables], CatalogChange]) -> None:
         def decide(_: Counters, tables: Tables) -> CatalogChange | None:
             hidden = self._find_hidden(tables)
             if not hidden and any(record.table_id in ids for record in tables.values()):
@@ -384,7 +389,9 @@ class _Restore:
                 if self._chosen(record) and not record.is_restoring
             }
             removed |= {record.catalog_key for record in hidden}
-            return CatalogChange(restored, sorted(removed - {record.catalog_key for record in restored}))
+            removed -= {record.catalog_key for record in restored}
+            scaling = targets({record.address: record for record in restored})
+            return CatalogChange(restored, [*sorted(removed), *scaling.removed], targets=scaling.targets)
 
         try:
             await self._catalog.change(decide)

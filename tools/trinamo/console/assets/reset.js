@@ -7,7 +7,7 @@ import { notice } from "./notices.js";
 const NAMED_MAX = 10; // tables
 const ROUTE = "POST reset";
 const ALSO =
-  "It also removes all backups, sandboxes, snapshots, auto scaling targets, faults, issued keys, usage and the triggers of tests, " +
+  "It also removes all backups, sandboxes, unnamed snapshots, auto scaling targets, faults, issued keys, usage and the triggers of tests, " +
   "and sets the clock back. This cannot be undone.";
 
 const list = (names) => new Intl.ListFormat("en").format(names);

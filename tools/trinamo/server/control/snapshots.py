@@ -1,9 +1,9 @@
-"""Snapshots of tables, for tests that all start with the same data. They are lost when the process ends.
+"""Snapshots of tables. Unnamed ones are lost when the process ends, and named ones are files (`named_snapshots`).
 
 Requests are held back while a snapshot is taken. This hold is a lease in every process, which is renewed as long as the
 copy makes progress. So a snapshot may have any size, and one that is stuck, or whose process dies, blocks nobody for long.
 
-A snapshot stays in the process that took it. Another one that is to restore it copies it first, since the node of that
+An unnamed snapshot stays in the process that took it. Another one that is to restore it copies it first, since the node of that
 process may be crashed.
 """
 
@@ -19,7 +19,7 @@ import trio
 from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.records import decode_record, encode_record
-from trinamo.cluster.scalable_targets import copy_targets, replace_targets
+from trinamo.cluster.scalable_targets import copy_targets, replace_targets, targets_replaced
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
@@ -27,7 +27,9 @@ from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere
 from trinamo.server.control.majority import on_majority
+from trinamo.server.control.named_snapshots import NamedSnapshots, is_named, no_snapshot
 from trinamo.server.control.quiescence import finish_work, work_ended
+from trinamo.server.control.snapshot_file import Snapshot
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
     SavedTable,
@@ -35,6 +37,7 @@ from trinamo.supervisor.tables.table_snapshots import (
     take_snapshot,
     wait_until_filled,
 )
+from trinamo.world.folder import Folder, TemporaryFolder
 from trinamo.world.spool import Spool
 
 SNAPSHOTS_MAX: Final = 64
@@ -85,26 +88,27 @@ async def requests_held(cluster: LiveCluster, id_: str) -> AsyncIterator[Callabl
         )
 
 
-@attrs.frozen
-class _Snapshot:
-    """The tables of an account and a Region; None means any. Their rows are in `spool`."""
-
-    account: str | None
-    region: str | None
-    spool: Spool
-    copies: list[SavedTable]
-    targets: list[ScalableTarget]
-
-
 class Snapshots:
-    """Takes and restores snapshots of a cluster's tables. Large ones are temporary files in `directory`."""
+    """Takes and restores snapshots of a cluster's tables. Large ones are temporary files in `directory`.
 
-    def __init__(self, cluster: LiveCluster, directory: Path | None = None) -> None:
+    Named ones are in `folder`. They neither copy nor replace `positions`, the table in which triggers store their positions:
+    the server may have other triggers by the time of the restore.
+    """
+
+    def __init__(
+        self,
+        cluster: LiveCluster,
+        directory: Path | None = None,
+        folder: Folder | None = None,
+        positions: str | None = None,
+    ) -> None:
+        self.named = NamedSnapshots(cluster, folder or TemporaryFolder(), directory)
+        self._positions = positions
         self._directory = directory
         self._cluster = cluster
         self._taken = 0
         self._taking = trio.Lock()  # a snapshot that waited at a barrier for another would use up its lease
-        self._snapshots: dict[str, _Snapshot] = {}
+        self._snapshots: dict[str, Snapshot] = {}
 
     def __repr__(self) -> str:
         return f"<Snapshots {list(self._snapshots)}>"
@@ -121,17 +125,28 @@ class Snapshots:
         # This is outside the lock, because it may wait for a function that takes a snapshot too.
         await finish_work(self._cluster, [(account, region)])
         async with self._taking:
-            return await on_majority(
-                self._cluster, partial(self._take, account, region), failed="the snapshot failed"
-            )
+            if len(self._snapshots) >= SNAPSHOTS_MAX:
+                raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
+            copy = partial(self._copy, account, region, None)
+            id_, self._snapshots[id_] = await on_majority(self._cluster, copy, failed="the snapshot failed")
+            return id_
 
-    async def _take(self, account: str | None, region: str | None, node: Node) -> str:
-        if len(self._snapshots) >= SNAPSHOTS_MAX:
-            raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
+    async def take_named(self, name: str, account: str | None = None, region: str | None = None) -> None:
+        """Do what `take` does, and store the snapshot under a new name. Raises `BadControlRequest`."""
+        await finish_work(self._cluster, [(account, region)])
+        async with self._taking:
+            await self.named.check_free(account, name)
+            copy = partial(self._copy, account, region, self._positions)
+            _, snapshot = await on_majority(self._cluster, copy, failed="the snapshot failed")
+            await self.named.save(name, snapshot)
+
+    async def _copy(
+        self, account: str | None, region: str | None, left_out: str | None, node: Node
+    ) -> tuple[str, Snapshot]:
         self._taken += 1
         # The count alone would repeat the ID of another process, or of one that has ended.
         id_ = f"s{self._taken}-{node.world.random.getrandbits(32):08x}"
-        chosen = _copied(node, account, region)
+        chosen = _without(left_out, _copied(node, account, region))
         for record in filter(chosen, list(node.view.tables.values())):
             await node.database.replicas.receive(record)
         spool = Spool(self._directory)
@@ -145,32 +160,35 @@ class Snapshots:
             on_failure.pop_all()
         is_within = _within(node, account, region)
         targets = (each for each in node.view.targets.values() if is_within(each.key.table))
-        self._snapshots[id_] = _Snapshot(account, region, spool, copies, copy_targets(node.view, targets))
-        return id_
+        return id_, Snapshot(account, region, spool, copies, copy_targets(node.view, targets))
 
     async def restore(self, id_: str) -> None:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
         failed, attempted = "the snapshot was not restored", set[str]()
-        try:
-            snapshot = self._snapshots.get(id_) or await self._fetch(id_)
-        except OperatingError as error:
-            raise BadControlRequest(f"{failed}: {error}") from error
+        snapshot = await self._find(id_)
+        left_out = self._positions if is_named(id_) else None
         account, region = snapshot.account, snapshot.region
         removal = _Removal(account, region)
 
         async def replace_tables(node: Node) -> Node:
             if any(region not in (None, each.record.region) for each in snapshot.copies):
                 await everywhere(self._cluster, "add aliases")  # a reset of their Region may have ended them
-            chosen, clock = _copied(node, account, region), node.world.clock
+            chosen, clock = _without(left_out, _copied(node, account, region)), node.world.clock
             await _before_removal(node, account, region)
+            within = _within(node, account, region)
             if snapshot.copies or not removal.is_done(node):
                 await restore_snapshot(
-                    node.catalog, node.router, snapshot.copies, chosen, clock, attempted=attempted
+                    node.catalog,
+                    node.router,
+                    snapshot.copies,
+                    chosen,
+                    clock,
+                    attempted=attempted,
+                    targets=partial(targets_replaced, node.view, within, snapshot.targets, clock.wall()),
                 )
-            with _after_commit():
-                await replace_targets(
-                    node.catalog, _within(node, account, region), snapshot.targets, clock.wall()
-                )
+            else:
+                with _after_commit():
+                    await replace_targets(node.catalog, within, snapshot.targets, clock.wall())
             return node
 
         async with work_ended(self._cluster, [(account, region)]):
@@ -189,18 +207,30 @@ class Snapshots:
                 )
 
     async def require(self, id_: str) -> None:
-        """Raise `BadControlRequest` if no process has this snapshot."""
-        if id_ not in self._snapshots and not any(await elsewhere(self._cluster, "find snapshot", id=id_)):
+        """Raise `BadControlRequest` if no process has this snapshot, or if its file cannot be restored."""
+        if is_named(id_):
+            await self._find(id_)
+        elif id_ not in self._snapshots and not any(await elsewhere(self._cluster, "find snapshot", id=id_)):
             raise no_snapshot(id_)
 
     async def is_of(self, id_: str, account: str) -> bool:
         """Whether there is such a snapshot, and it has only the tables of this account."""
+        if is_named(id_):
+            return id_.startswith(f"{account}/")
         if id_ in self._snapshots:
             return self._snapshots[id_].account == account
         found = await elsewhere(self._cluster, "find snapshot", id=id_)
         return any(each["account"] == account for each in found if each)
 
-    async def _fetch(self, id_: str) -> _Snapshot:
+    async def _find(self, id_: str) -> Snapshot:
+        try:
+            if is_named(id_):
+                return await self.named.load(id_)
+            return self._snapshots.get(id_) or await self._fetch(id_)
+        except OperatingError as error:
+            raise BadControlRequest(f"the snapshot was not restored: {error}") from error
+
+    async def _fetch(self, id_: str) -> Snapshot:
         """Return a temporary copy of a snapshot of another process. Raises `BadControlRequest` or an `OperatingError`."""
         processes = self._cluster.processes
         found = next(filter(None, await elsewhere(self._cluster, "find snapshot", id=id_)), None)
@@ -215,7 +245,7 @@ class Snapshots:
             assert isinstance(record, TableRecord)
             copies.append(SavedTable(record, spool, start, end))
         targets = [each for each in map(decode_record, found["targets"]) if isinstance(each, ScalableTarget)]
-        return _Snapshot(found["account"], found["region"], spool, copies, targets)
+        return Snapshot(found["account"], found["region"], spool, copies, targets)
 
     def describe(self, id_: str) -> dict[str, Any] | None:
         """Return a snapshot without its rows, for another process. None if it is not here."""
@@ -239,20 +269,20 @@ class Snapshots:
         return next(spool.read(position, spool.end))
 
     def remove(self, id_: str) -> None:
-        """Remove a snapshot of this process, if it still exists."""
+        """Remove an unnamed snapshot of this process, if it still exists."""
         self._snapshots.pop(id_, None)
 
     def remove_of(self, account: str) -> None:
-        """Remove the snapshots of this process that have only the tables of an account."""
+        """Remove the unnamed snapshots of this process that have only the tables of an account."""
         for id_ in [id_ for id_, each in self._snapshots.items() if each.account == account]:
             self.remove(id_)
 
     def clear(self) -> None:
-        """Remove all snapshots of this process."""
+        """Remove all unnamed snapshots of this process."""
         self._snapshots.clear()
 
     async def clear_everywhere(self) -> None:
-        """Remove the snapshots of all processes."""
+        """Remove the unnamed snapshots of all processes."""
         self.clear()
         await elsewhere(self._cluster, "clear snapshots")
 
@@ -280,8 +310,8 @@ def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     return lambda record: (chosen(record) or record.address in aliased) and record.owner not in kept_accounts
 
 
-def no_snapshot(id_: str) -> BadControlRequest:
-    return BadControlRequest(f"there is no snapshot {id_!r}")
+def _without(name: str | None, chosen: Chosen) -> Chosen:
+    return lambda record: chosen(record) and not (record.is_visible and record.spec.name == name)
 
 
 async def reset_catalog(cluster: LiveCluster, account: str | None = None, region: str | None = None) -> None:

@@ -23,6 +23,7 @@ from trinamo.node.node import ELECTIONS_CHECK_S, Node
 from trinamo.server.control.majority import (
     wait_for_work,
 )
+from trinamo.server.control.named_snapshots import FOLDER
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
 from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
 from trinamo.server.nodes.contacts import wait_connected
@@ -33,6 +34,8 @@ from trinamo.server.nodes.machines import Machines
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.request_router import RequestRouter
 from trinamo.server.nodes.single_node import JoinedNode, LaunchedNode, SingleNode
+from trinamo.server.triggers.checkpoints import CHECKPOINT_TABLE
+from trinamo.world.folder import DirectoryFolder
 
 _log = Logger("trinamo.node")
 
@@ -53,7 +56,9 @@ class Nodes:
         self.own_nodes = self
         self.views: dict[str, RouteHandler] = {}
         self.processes = self._deployment.processes
-        self.snapshots = Snapshots(cluster, cluster.config.data)
+        data = cluster.config.data
+        folder = machines.folder if machines else None if data is None else DirectoryFolder(data / FOLDER)
+        self.snapshots = Snapshots(cluster, data, folder, CHECKPOINT_TABLE)
         self.router = RequestRouter(
             self._slots,
             cluster.barrier,
@@ -104,6 +109,7 @@ class Nodes:
     async def open(self) -> AsyncIterator[None]:
         try:
             self.read_disks()
+            self.snapshots.named.clean()
             yield
         finally:
             self._deployment.close_disks()

@@ -8,6 +8,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.node.node import Node
 from trinamo.world import Random, Storage, World
+from trinamo.world.folder import Folder
 
 
 class Disk(Storage, Protocol):
@@ -30,6 +31,10 @@ class Machines(Protocol):
     @property
     def random(self) -> Random:
         """Draws the name of the cluster."""
+
+    @property
+    def folder(self) -> Folder:
+        """Holds the named snapshots."""
 
     def disk(self, node: NodeId) -> Disk:
         """Return the disk of a node of a new cluster, or of one that joins."""

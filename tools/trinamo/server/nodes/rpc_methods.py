@@ -238,6 +238,19 @@ async def _clear_snapshots(cluster: CalledCluster, _: Parameters) -> None:
     cluster.require_nodes().snapshots.clear()
 
 
+async def _list_named_snapshots(cluster: CalledCluster, _: Parameters) -> list[dict[str, Any]]:
+    return await cluster.require_nodes().snapshots.named.list_here()
+
+
+async def _read_named_snapshot(cluster: CalledCluster, parameters: Parameters) -> bytes:
+    named = cluster.require_nodes().snapshots.named
+    return await named.read_here(parameters["id"], parameters["position"], parameters["size"])
+
+
+async def _remove_named_snapshot(cluster: CalledCluster, parameters: Parameters) -> bool:
+    return await cluster.require_nodes().snapshots.named.remove_here(parameters["id"])
+
+
 async def _hold_requests(cluster: CalledCluster, parameters: Parameters) -> None:
     await cluster.require_nodes().start_task(
         partial(cluster.barrier.hold, parameters["id"], cluster.clock, parameters["seconds"])
@@ -286,6 +299,9 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "find snapshot": _find_snapshot,
     "read snapshot": _read_snapshot,
     "clear snapshots": _clear_snapshots,
+    "list named snapshots": _list_named_snapshots,
+    "read named snapshot": _read_named_snapshot,
+    "remove named snapshot": _remove_named_snapshot,
     "hold requests": _hold_requests,
     "extend hold": _extend_hold,
     "release requests": _release_requests,

@@ -13,8 +13,9 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.server.control.named_snapshots import is_named, no_snapshot
 from trinamo.server.control.quiescence import work_ended
-from trinamo.server.control.snapshots import no_snapshot
+from trinamo.server.control.snapshots import Snapshots
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import faults_within
 
@@ -28,6 +29,21 @@ def reset_routes(cluster: Cluster) -> list[Route]:
 
     async def may_use(request: ControlRequest, id_: str) -> bool:
         return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
+
+    def with_names() -> Snapshots:
+        snapshots = cluster.require_nodes("a snapshot").snapshots
+        if cluster.snapshots is not snapshots:
+            raise BadControlRequest(
+                "with --compare, a snapshot can have no name, because the other endpoint cannot keep it"
+            )
+        return snapshots
+
+    async def resolve(request: ControlRequest, given: str) -> str:
+        """Return the ID of the snapshot that a request means by an ID or a name."""
+        id_ = await with_names().named.resolve(given, request.confined_to) if is_named(given) else given
+        if not await may_use(request, id_):
+            raise no_snapshot(given)
+        return id_
 
     async def reset_account(account: str | None, *, keep_keys: bool) -> None:
         """Remove what a confined signer has besides its tables. `Cluster.reset` does that only for the whole cluster."""
@@ -54,9 +70,8 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         body, account = request.parameters, request.confined_to
         if "init" in body:
             return await reset_to_start(request)
-        if list(body) == ["snapshot"] and isinstance(id_ := body["snapshot"], str):
-            if not await may_use(request, id_):
-                raise no_snapshot(id_)
+        if list(body) == ["snapshot"] and isinstance(body["snapshot"], str):
+            id_ = await resolve(request, body["snapshot"])
             await reset_account(account, keep_keys=True)
             await cluster.reset(account, snapshot=id_)
             return {}
@@ -73,19 +88,36 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         return {}
 
     async def take(request: ControlRequest) -> Tree:
-        return {"id": await cluster.snapshots.take(*locate(*_namespace("snapshot", request)))}
+        body = dict(request.parameters)
+        name = body.pop("name", None)
+        account, region = locate(*_namespace("snapshot", attrs.evolve(request, parameters=body)))
+        if name is None:
+            return {"id": await cluster.snapshots.take(account, region)}
+        if not isinstance(name, str):
+            raise BadControlRequest("the name must be a string")
+        if account is not None and account in cluster.sandboxes:
+            raise BadControlRequest("the snapshots of a sandbox end with it, so they can have no name")
+        await with_names().take_named(name, account, region)
+        return {"id": name, "durable": with_names().named.is_durable}
+
+    async def show(request: ControlRequest) -> Tree:
+        return {"snapshots": await cluster.require_nodes().snapshots.named.show(request.confined_to)}
 
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
             raise BadControlRequest('restore takes {"id": ID}, with the ID that snapshot returned')
-        if not await may_use(request, id_):
-            raise no_snapshot(id_)
-        await cluster.snapshots.restore(id_)
+        await cluster.snapshots.restore(await resolve(request, id_))
         return {}
 
     async def remove(request: ControlRequest) -> Tree:
-        if await may_use(request, request.path["id"]):
-            cluster.snapshots.remove(request.path["id"])
+        id_ = request.path["id"]
+        if is_named(id_) and cluster.own_nodes is not None:
+            named = cluster.own_nodes.snapshots.named
+            id_ = await named.resolve(id_, request.confined_to)
+            if await may_use(request, id_) and await named.remove(id_):
+                return {"removed": True}
+        elif await may_use(request, id_):
+            cluster.snapshots.remove(id_)
         return {}
 
     return [
@@ -104,6 +136,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             "a snapshot",
             summary="Takes a snapshot of all tables.",
         ),
+        Route("GET", "snapshot", show, Scope.OWN_ACCOUNT, "a snapshot", summary="Lists the named snapshots."),
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
     ]
