@@ -50,7 +50,7 @@ class Server:
         with urllib.request.urlopen(f"{self.url}/_trinamo/{name}", timeout=CONTROL_SECONDS_MAX) as answer:
             return json.load(answer)
 
-    def change(self, name: str, **body: Any) -> Any:
+    def change(self, name: str, /, **body: Any) -> Any:
         """Return the answer of `POST /_trinamo/<name>`."""
         status, answer = self.try_change(name, **body)
         assert status == 200, f"{name}: {status} {answer}"
@@ -62,7 +62,7 @@ class Server:
         assert status == 200, f"{name}: {status} {answer}"
         return answer
 
-    def try_change(self, name: str, method: str = "POST", **body: Any) -> tuple[int, Any]:
+    def try_change(self, name: str, /, method: str = "POST", **body: Any) -> tuple[int, Any]:
         """Return the status and the answer of a request that may be refused."""
         request = urllib.request.Request(
             f"{self.url}/_trinamo/{name}",
