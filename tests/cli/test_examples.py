@@ -13,6 +13,8 @@ import click
 import pytest
 
 from cli.calls import output_of
+from cli.conftest import use_server
+from cli.test_blocked_triggers import block, blockable_project
 from cli.test_dev import running
 from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
@@ -55,7 +57,7 @@ def lines(command: click.Command) -> list[str]:
 
 
 ALL = {" ".join(path): command for path, command in commands(trinamo)}
-TALKING = [path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run")]
+TALKING = [path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run", "triggers")]
 
 
 def prepare(server: Server, path: str) -> None:
@@ -177,6 +179,18 @@ def test_the_examples_of_bench_are_valid_calls(
     for line in lines(ALL[path]):
         words = shlex.split(line)[1:]
         ALL[" ".join(words[:2])].make_context(words[1], words[2:], **trinamo.context_settings)
+
+
+@pytest.mark.slow
+def test_the_examples_of_triggers_unblock_one(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with serving(*blockable_project()) as server:
+        use_server(server, monkeypatch)
+        block(server)
+        for line in (*lines(ALL["triggers"]), *lines(ALL["triggers bisect"])):
+            [shown] = output_of(*shlex.split(line)[1:])
+        [skip] = lines(ALL["triggers skip"])
+        output_of(*shlex.split(skip)[1:-1], json.loads(shown)["record"]["eventID"])
 
 
 def test_the_help_explains_shell_completion() -> None:

@@ -72,6 +72,8 @@ ROUTES = {
     "GET policy": Entry(OWN, f"policy?account={OWNER}", shows=True),
     "GET permissions": Entry(OWN, f"permissions?account={OWNER}", shows=True),
     "POST split": Entry(OWN, "split", {"table": "ledgers", "key": KEY}),
+    "POST triggers/bisect": Entry(OWN, "triggers/bisect", {"trigger": "none"}, status=400),
+    "POST triggers/skip": Entry(OWN, "triggers/skip", {"trigger": "none", "record": "1"}, status=400),
     "POST snapshot": Entry(OWN, "snapshot", {"account": OWNER}),
     "GET snapshot": Entry(OWN, "snapshot", shows=True),
     "POST restore": Entry(OWN, "restore", {"id": "SNAPSHOT"}),

@@ -117,7 +117,7 @@ async def test_a_trigger_gets_each_change_in_the_account_of_a_stack_once(
             put = {"TableName": "books", "Item": {"isbn": {"S": account}}}
             await cluster.ask("PutItem", put, "eu-west-3", account=account)
         await cluster.triggers.catch_up()
-        [route] = trigger_routes(cluster.account, partial(everywhere, cluster, "show"))
+        route, *_ = trigger_routes(cluster.account, partial(everywhere, cluster), cluster.clock)
         for account in accounts:  # a confined key sees only the triggers of its own tables
             shown = (await route.handler(SimpleNamespace(confined_to=account)))["triggers"]
             assert sum(each["records"] for each in shown) == 1

@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 import type { NamedTables, Use } from "./named-tables.js";
 import type { Sandbox } from "./sandbox.js";
+import { TIMEOUT_MS as CONTROL_MS } from "./server/control.js";
 import type { Handler, Trigger, TriggerSettings } from "./triggers.js";
 
 const TIMEOUT_MS = 900_000; // Lambda: the maximum duration of a call
@@ -55,12 +56,18 @@ export class Functions {
     return { name, remove: () => this.#remove(polling) };
   }
 
-  async caughtUp(): Promise<void> {
+  async caughtUp(options: { timeoutMs?: number }): Promise<void> {
+    const { timeoutMs, ...others } = Object(options);
+    const isValid = timeoutMs === undefined || (Number.isFinite(timeoutMs) && timeoutMs > 0);
+    if (typeof options !== "object" || Object.keys(others).length > 0 || !isValid) {
+      throw new Error("trinamo: triggers.caughtUp takes { timeoutMs }, a number of milliseconds above 0");
+    }
     if (!this.hasTriggers) {
       throw new Error('trinamo: there is no trigger; call triggers.add, or set "trinamo.triggers" in package.json');
     }
     try {
-      await this.sandbox.send("POST", "/catch-up", {});
+      const body = { timeout: timeoutMs && timeoutMs / 1000 };
+      await this.sandbox.send("POST", "/catch-up", body, (socket) => socket.setTimeout(CONTROL_MS + (timeoutMs ?? 0)));
     } catch (error) {
       const failed = [...this.#all].find(({ name }) => textOf(error).includes(`the trigger ${name} keeps failing`));
       const { failure } = failed ?? {};

@@ -50,8 +50,11 @@ export const triggers = {
   async add<Event = StreamEvent>(table: string, handler: Handler<Event>, settings?: TriggerSettings): Promise<Trigger> {
     return openFile().functions.add(table, handler as Handler<unknown>, settings ?? {});
   },
-  /** Resolves when the sandbox's triggers have processed all changes. Rejects if a function keeps failing. */
-  async caughtUp(): Promise<void> {
-    return openFile().functions.caughtUp();
+  /**
+   * Resolves when the sandbox's triggers have processed all changes. Rejects if a function keeps failing, or after
+   * `timeoutMs`, which is 20,000 by default. That error names what blocks a trigger.
+   */
+  async caughtUp(options: { timeoutMs?: number } = {}): Promise<void> {
+    return openFile().functions.caughtUp(options);
   },
 };

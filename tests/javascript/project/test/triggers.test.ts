@@ -62,6 +62,13 @@ test("an error that no wait has thrown is printed", async () => {
   });
 });
 
+test("a wait with a timeout says what blocks the trigger", async () => {
+  await expect(triggers.caughtUp({ timeoutMs: 0 })).rejects.toThrow("milliseconds above 0");
+  await triggers.add("orders", () => {}, { batchingWindow: 60 });
+  await order("late");
+  await expect(triggers.caughtUp({ timeoutMs: 200 })).rejects.toThrow("has not caught up within 0.2 s, because");
+});
+
 test("the triggers have ended with their suite and their tests", async () => {
   await expect(triggers.caughtUp()).rejects.toThrow("there is no trigger");
   await expect(triggers.add("notes", () => {})).rejects.toThrow("the table notes has no stream");

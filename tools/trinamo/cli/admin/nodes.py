@@ -1,16 +1,12 @@
 """`trinamo nodes`: lists, adds and removes the nodes of a running cluster."""
 
 from collections import Counter
-from typing import TypeVar
 
 import click
-from click.core import ParameterSource
 
-from trinamo.cli.common.control import cluster_options, control_request
+from trinamo.cli.common.control import cluster_options, control_request, given_in_group
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table, warn
-
-T = TypeVar("T")
 
 
 @click.group(invoke_without_command=True, epilog=examples("trinamo nodes", "trinamo nodes --json"))
@@ -54,7 +50,7 @@ def nodes(context: click.Context, as_json: bool, url: str, token: str | None) ->
 @cluster_options
 def add(url: str, token: str | None) -> None:
     """Add a node. It takes over its share of the replicas while requests continue."""
-    url, token = _given("url", url), _given("token", token)
+    url, token = given_in_group("url", url), given_in_group("token", token)
     click.echo(control_request(url, token, "POST", "nodes", {})["node"])
 
 
@@ -63,15 +59,6 @@ def add(url: str, token: str | None) -> None:
 @cluster_options
 def remove(node: str, url: str, token: str | None) -> None:
     """Remove NODE. Its replicas first move to the other nodes while requests continue, which takes longer for large tables."""
-    url, token = _given("url", url), _given("token", token)
+    url, token = given_in_group("url", url), given_in_group("token", token)
     control_request(url, token, "DELETE", f"nodes/{node}", seconds_max=None, work=f"the removal of {node}")
     click.echo(f"removed {node}")
-
-
-def _given(name: str, own: T) -> T:
-    """Return the value of an option that may also come before the verb, as in `nodes --endpoint URL add`."""
-    context = click.get_current_context()
-    if context.parent is None or context.get_parameter_source(name) == ParameterSource.COMMANDLINE:
-        return own
-    inherited: T = context.parent.params[name]
-    return inherited

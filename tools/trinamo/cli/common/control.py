@@ -4,7 +4,7 @@ import math
 import os
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import click
 from click.core import ParameterSource
@@ -18,6 +18,7 @@ _VERSION_MAX_S: Final = 2.0
 _COMPARED: Final = "trinamo.release_compared"
 
 Command = Callable[..., Any]
+T = TypeVar("T")
 
 
 def cluster_options(command: Command) -> Command:
@@ -29,6 +30,15 @@ def cluster_options(command: Command) -> Command:
         help="The cluster's control token, as set with `trinamo dev --control-token`.",
     )(command)
     return endpoint_option("url")(command)
+
+
+def given_in_group(name: str, own: T) -> T:
+    """Return the value of an option that may also come before the verb, as in `nodes --endpoint URL add`."""
+    context = click.get_current_context()
+    if context.parent is None or context.get_parameter_source(name) == ParameterSource.COMMANDLINE:
+        return own
+    inherited: T = context.parent.params[name]
+    return inherited
 
 
 def _check_cluster(url: str) -> None:

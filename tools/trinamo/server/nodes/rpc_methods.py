@@ -226,6 +226,10 @@ async def _reset_triggers(cluster: CalledCluster, _: Parameters) -> None:
     cluster.triggers.reset()
 
 
+async def _unblock_trigger(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any] | None:
+    return cluster.triggers.unblock(*(parameters[each] for each in ("name", "account", "event_id", "begins")))
+
+
 async def _find_snapshot(cluster: CalledCluster, parameters: Parameters) -> dict[str, Any] | None:
     return cluster.require_nodes().snapshots.describe(parameters["id"])
 
@@ -296,6 +300,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "crash": _crash,
     "restart": _restart,
     "reset triggers": _reset_triggers,
+    "unblock trigger": _unblock_trigger,
     "find snapshot": _find_snapshot,
     "read snapshot": _read_snapshot,
     "clear snapshots": _clear_snapshots,

@@ -17,6 +17,7 @@ from trinamo.gateway.control_routes import (
     not_found_if_empty,
 )
 from trinamo.gateway.http.keyring import caller_of
+from trinamo.server.sandboxes.sandbox_triggers import WAIT_MAX_S
 from trinamo.server.sandboxes.sandboxes import TTL_S, NoSandbox, Sandboxes
 
 NAME_SIZE_MAX: Final = 1_000
@@ -26,15 +27,17 @@ _NAME: Final = (
     lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
     f"a string of at most {NAME_SIZE_MAX:,} characters",
 )
+_SECONDS: Final = (
+    lambda value: type(value) in (int, float) and 0 < value <= TTL_MAX_S,
+    f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
+)
 # For each member of a body: its check, and the words for a valid value in the error.
 _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
     "name": _NAME,
     "test": _NAME,
     "outcome": (lambda value: value in ("passed", "failed", "skipped"), "passed, failed or skipped"),
-    "ttl": (
-        lambda value: type(value) in (int, float) and 0 < value <= TTL_MAX_S,
-        f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
-    ),
+    "ttl": _SECONDS,
+    "timeout": _SECONDS,
     "advice": (lambda value: isinstance(value, bool), "true or false"),
     "triggers": (lambda value: isinstance(value, bool), "true or false"),
     "request_id": _NAME,
@@ -87,8 +90,8 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         return await sandboxes.poll_trigger(request.path["id"], request.path["name"], ended)
 
     async def catch_up(request: ControlRequest) -> Tree:
-        _checked("the wait for triggers", request)
-        await sandboxes.wait_for_triggers(request.path["id"])
+        body = _checked("the wait for triggers", request, "timeout")
+        await sandboxes.wait_for_triggers(request.path["id"], body.get("timeout", WAIT_MAX_S))
         return {"caught_up": True}
 
     async def initial_tables(request: ControlRequest) -> Tree:

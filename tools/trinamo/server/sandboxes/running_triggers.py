@@ -117,18 +117,23 @@ class RunningTriggers:
         if self._running.get(name) is running:
             del self._running[name]
 
-    async def catch_up(self, deadline: float) -> Tree:
-        """Wait once for each trigger. Returns the `calls` of each so far, the `failure` of one, and whether it `is_late`."""
-        failure = None
+    async def catch_up(self, deadline: float, limit_s: float) -> Tree:
+        """Wait once for each trigger. Returns the `calls` of each so far, the `failure` of one, and why one is `late`.
+
+        `limit_s` is the length of the whole wait, for that text.
+        """
+        failure, waited_for = None, None
         with self._clock.cancel_scope(deadline) as limit:
             for name, running in list(self._running.items()):
+                waited_for = running.trigger
                 try:
                     await running.trigger.caught_up()
                 except Exception as error:  # noqa: BLE001 - it is that of the user's function
                     failure = f"the trigger {name} keeps failing: {error}"
                     break
         calls = {name: running.trigger.statistics.calls for name, running in self._running.items()}
-        return {"calls": calls, "failure": failure, "is_late": limit.cancelled_caught}
+        late = waited_for._why_late(limit_s) if waited_for and limit.cancelled_caught else None
+        return {"calls": calls, "failure": failure, "late": late}
 
     def polled(self, name: str) -> PolledFunction | None:
         running = self._running.get(name)

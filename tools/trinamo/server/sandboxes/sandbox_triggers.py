@@ -125,29 +125,27 @@ class SandboxTriggers:
         if (sandbox := self._sandboxes.get(id_)) is not None:
             await sandbox.triggers.stop(name)
 
-    async def caught_up(self, sandbox: Sandbox) -> None:
+    async def caught_up(self, sandbox: Sandbox, limit_s: float = WAIT_MAX_S) -> None:
         """Return when the triggers have processed all records, including those that their functions have written.
 
         A function may write to a table whose trigger has already been waited for. So the wait is repeated in rounds,
         until the numbers of calls stay the same.
         """
         clock, previous_calls = self._cluster.clock, None
-        deadline = clock.monotonic() + WAIT_MAX_S
+        deadline = clock.monotonic() + limit_s
         while sandbox.spec.has_triggers:
             expected = self._specs(sandbox).keys()
             seconds = deadline - clock.monotonic()
-            parts = list(
-                filter(None, await self._everywhere("catch up", id_=sandbox.spec.id, seconds=seconds))
-            )
+            wait = {"id_": sandbox.spec.id, "seconds": min(seconds, WAIT_MAX_S), "limit_s": limit_s}
+            parts = list(filter(None, await self._everywhere("catch up", **wait)))
             calls = {name: count for part in parts for name, count in part["calls"].items()}
             for part in parts:
                 if part["failure"] is not None:
                     raise BadControlRequest(part["failure"])
-                if part["is_late"]:
-                    raise BadControlRequest(
-                        f"the triggers have not caught up within {WAIT_MAX_S:.0f} seconds; a function may be slow, "
-                        "or may keep writing to its own table"
-                    )
+            if late := [part["late"] for part in parts if part["late"] is not None]:
+                if seconds <= WAIT_MAX_S:
+                    raise BadControlRequest(late[0])
+                continue
             # A trigger is lost if the sandbox had it before and after this round, but no process runs it.
             if lost := sorted((expected & self._specs(sandbox).keys()) - calls.keys()):
                 raise BadControlRequest(
@@ -157,10 +155,10 @@ class SandboxTriggers:
                 return
             previous_calls = calls
 
-    async def _catch_up(self, id_: str, seconds: float) -> Tree | None:
+    async def _catch_up(self, id_: str, seconds: float, limit_s: float) -> Tree | None:
         if (sandbox := self._sandboxes.get(id_)) is None:
             return None
-        return await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds)
+        return await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds, limit_s)
 
     async def poll(self, sandbox: Sandbox, name: str, ended: Tree) -> Tree:
         """Serve a client that runs the function of a trigger without a URL, and fetches its events.

@@ -118,6 +118,10 @@ class Checkpoints:
         else:
             self._unsaved.add(key)
 
+    def is_saved(self, trigger: str, shard: str) -> bool:
+        """Whether the last `write` of a checkpoint has succeeded."""
+        return (trigger, shard) not in self._unsaved
+
     async def finish(self, trigger: str, shard: str, pause: Callable[[], Awaitable[None]]) -> None:
         """Mark a shard as finished. Returns when this is stored. Only then may the children of the shard be read.
 

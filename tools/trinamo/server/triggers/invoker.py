@@ -10,8 +10,9 @@ from typing import Any, Final
 import attrs
 
 from trinamo.base.log import Logger
+from trinamo.server.triggers.blockages import Batch, Blockages, Failure
 from trinamo.server.triggers.functions import Function, FunctionFailed, NotInvoked
-from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.shard_reader import WAIT_S, Pause, TriggerContext
 from trinamo.triggers import (
     Delivery,
     Discarded,
@@ -20,7 +21,8 @@ from trinamo.triggers import (
     lambda_event,
     read_reply,
 )
-from trinamo.triggers.delivery import AT, Record, sequence_number
+from trinamo.triggers.delivery import AT, SKIPPED, Record, sequence_number
+from trinamo.triggers.events import lambda_record
 
 RETRY_MIN_S: Final = 0.05
 RETRY_MAX_S: Final = 10.0
@@ -76,6 +78,7 @@ class Invoker:
         """The shards whose records fail in every call and are retried without limit, and the last exception of each."""
         self.failed_calls: dict[str, int] = {}
         """The shards whose present records have failed for any reason, with the number of those calls."""
+        self.blockages = Blockages(trigger)
         self._on_stuck = on_stuck
         self._not_invoked: dict[str, int] = {}  # by shard: the calls in a row that did not reach the function
         self.last_error: str | None = None
@@ -100,43 +103,56 @@ class Invoker:
         self.stuck.clear()
         self.failed_calls.clear()
         self._not_invoked.clear()
+        self.blockages.batches.clear()
 
     async def deliver(
         self, records: list[Record], stream_arn: str, shard_id: str, following: str | None
     ) -> None:
         """Deliver a batch. Returns when every record was processed or discarded. `following` is the next record's number."""
-        delivery = Delivery(self._mapping, records)
+        batches = self.blockages.batches
+        batch = batches[shard_id] = Batch(Delivery(self._mapping, records), Pause(self._context.clock))
+        try:
+            await self._deliver(batch, stream_arn, shard_id, following)
+        finally:
+            batches.pop(shard_id, None)
+
+    async def _deliver(self, batch: Batch, stream_arn: str, shard_id: str, following: str | None) -> None:
+        delivery, checkpoints = batch.delivery, self._context.checkpoints
         error: str | None = None
         pause_s = RETRY_MIN_S
         while not delivery.over:
-            expired = delivery.discard_expired(self._context.wall())
-            if expired is not None:
+            discarded, is_forwarded = delivery.discard_expired(self._context.wall()), False
+            if discarded is not None:
                 self.failed_calls.pop(shard_id, None)
-                await self._discard(expired, stream_arn, shard_id, error)
+                batch.failure = None
+                await self._discard(discarded, stream_arn, shard_id, error)
             else:
-                error, discarded = await self._call(delivery, stream_arn, shard_id)
+                error, discarded = await self._call(batch, stream_arn, shard_id)
                 if calls := max(delivery.calls, self._not_invoked.get(shard_id, 0)):
                     self.failed_calls[shard_id] = calls
                 else:
                     self.failed_calls.pop(shard_id, None)
                 if discarded is not None:
-                    await self._discard(discarded, stream_arn, shard_id, error)
-                elif error is not None:
-                    await self._pause(pause_s)
+                    is_forwarded = await self._discard(discarded, stream_arn, shard_id, error)
+                elif error is not None and not batch.is_narrowing:
+                    await batch.pause.wait(pause_s * (0.5 + self._context.random.random()))
                 pause_s = RETRY_MIN_S if error is None else min(2 * pause_s, RETRY_MAX_S)
             if delivery.done is not None:
                 is_shared = delivery.done == (delivery.pending or following)
                 at = AT + delivery.done if is_shared else delivery.done
-                await self._context.checkpoints.write(self._trigger, shard_id, at)
-
-    async def _pause(self, seconds: float) -> None:
-        clock = self._context.clock
-        await clock.sleep_until(clock.monotonic() + seconds * (0.5 + self._context.random.random()))
+                await checkpoints.write(self._trigger, shard_id, at)
+                if discarded is not None and discarded.condition == SKIPPED:
+                    while not checkpoints.is_saved(self._trigger, shard_id):  # a restart would undo the skip
+                        await batch.pause.wait(WAIT_S)
+                        await checkpoints.write(self._trigger, shard_id, at)
+                    record = lambda_record(discarded.records[0], stream_arn)
+                    self.blockages.end_skip(batch, record, is_forwarded=is_forwarded)
 
     async def _call(
-        self, delivery: Delivery, stream_arn: str, shard_id: str
+        self, batch: Batch, stream_arn: str, shard_id: str
     ) -> tuple[str | None, Discarded | None]:
         """Call the function with the next part. Returns its error, if any, and the records that are discarded because of it."""
+        delivery = batch.delivery
         records = delivery.next()
         numbers = [sequence_number(record) for record in records]
         not_invoked = self._not_invoked.pop(shard_id, 0)
@@ -149,6 +165,7 @@ class Invoker:
             reply = await self._function(lambda_event(records, stream_arn), self._request_id())
         except NotInvoked as failure:
             delivery.not_invoked()
+            batch.failure = Failure(records, str(failure), was_invoked=False)
             self.statistics.not_invoked += 1
             self._not_invoked[shard_id] = not_invoked + 1
             self._record_failure(str(failure), len(records), warns=not_invoked + 1 == STUCK_NOT_INVOKED)
@@ -165,12 +182,22 @@ class Invoker:
         if error is None:
             self.statistics.records += len(records)
             delivery.succeeded()
+            batch.failure = None
             return None, None
+        processed, is_reported, is_alone = 0, False, len(records) == 1
         if first_failed:
-            self.statistics.records += numbers.index(first_failed)
-        discarded = delivery.failed(first_failed or None)
-        self._record_failure(error, len(records), warns=delivery.calls == STUCK_CALLS)
-        if raised is not None and delivery.calls >= STUCK_CALLS and self._mapping.retries_forever:
+            processed, is_reported = (
+                numbers.index(first_failed),
+                len(reply["batchItemFailures"]) < len(records),
+            )
+        self.statistics.records += processed
+        is_skipped = is_alone and records[0]["eventID"] in batch.to_skip
+        discarded = delivery.skip() if is_skipped else delivery.failed(first_failed or None)
+        left = Failure(records[processed:], error, is_alone=is_alone, is_reported=is_reported)
+        batch.failure = left if discarded is None else None
+        self._record_failure(error, len(records), warns=delivery.calls == STUCK_CALLS and not is_skipped)
+        is_lasting = delivery.calls >= STUCK_CALLS and self._mapping.retries_forever and not is_skipped
+        if raised is not None and is_lasting:
             self._record_stuck(shard_id, raised)
         return error, discarded
 
@@ -185,8 +212,8 @@ class Invoker:
         self.stuck[shard_id] = raised
         self._on_stuck()
 
-    async def _discard(self, discarded: Discarded, stream_arn: str, shard_id: str, error: str | None) -> None:
-        """Report discarded records to the destination for failures."""
+    async def _discard(self, discarded: Discarded, stream_arn: str, shard_id: str, error: str | None) -> bool:
+        """Report discarded records to the destination for failures. Returns whether one has taken the report."""
         self.statistics.discarded += len(discarded.records)
         _log.warning(
             "trigger discarded records",
@@ -208,11 +235,13 @@ class Invoker:
         kept = self.discarded[1 - DISCARDED_KEPT :]
         self.discarded = [*kept, DiscardedRecords(note, discarded.records, error)]
         if self._on_failure is None:
-            return
+            return False
         try:
             await self._on_failure(note, request_id)
         except FunctionFailed as failure:
             _log.warning("trigger's destination failed", trigger=self._trigger, reason=str(failure))
+            return False
+        return True
 
     def _request_id(self) -> str:
         digits = self._context.random.randbytes(16).hex()

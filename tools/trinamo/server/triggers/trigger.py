@@ -22,8 +22,10 @@ import trio
 
 from trinamo.actor import keep_running
 from trinamo.base.log import Logger
+from trinamo.base.text import printable
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import RETENTION_S
+from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
@@ -131,13 +133,14 @@ class Trigger:
         return all(reader.is_idle for reader in self._readers.values())
 
     def show(self) -> dict[str, Any]:
-        """Return the name, the table, the counts, the last error of the function, and what has no effect, as JSON."""
+        """Return the name, the table, the counts, the last error, what blocks it, and what has no effect, as JSON."""
         counts = attrs.asdict(self.statistics) | attrs.asdict(self._skipped)
         return {
             "name": self.name,
             "table": self.table,
             **counts,
             "last_error": self._invoker.last_error,
+            "blocked": self._invoker.blockages.show(),
             "enabled": self.mapping.enabled,
             "ignored": list(self.mapping.ignored),
         }
@@ -175,13 +178,38 @@ class Trigger:
                 "trigger did not find the latest record; it skips writes until it does", trigger=self.name
             )
 
-    async def caught_up(self) -> None:
+    async def caught_up(self, timeout: float | None = None) -> None:
         """Return when all changes written before this call have been processed or discarded.
 
         If the function raises an exception in every call for the same records, and these are retried without limit, the
         exception is raised here. So is the error of a URL that cannot be reached, and that of an upstream that keeps
-        denying access to the stream.
+        denying access to the stream. After `timeout` seconds, it raises `TimeoutError`, which names what blocks the trigger.
         """
+        check_timeout(timeout)
+        clock = self._context.clock
+        if timeout is None:
+            await self._catch_up()
+        elif not await move_on_at(clock, clock.monotonic() + timeout, self._catch_up):
+            raise TimeoutError(self._why_late(timeout))
+
+    def _why_late(self, seconds: float) -> str:
+        """Return one line that says why the trigger has not caught up."""
+        blockages = self._invoker.blockages
+        unreadable = [each.last for each in self._read_failures() if each.count]
+        if causes := [blockage_text(each) for each in blockages.show()]:
+            cause = "; ".join(causes)
+        elif records := sum(len(each.delivery.unfinished) for each in blockages.batches.values()):
+            cause = f"its function has not finished {records:,} {'record' if records == 1 else 'records'}"
+            cause += ": it may be slow, or may keep writing to its own table"
+        elif unreadable:
+            cause = f"it cannot read the stream: {unreadable[0]}"
+        elif self.mapping.batching_window_s and any(each.has_batch for each in self._readers.values()):
+            cause = f"records wait for its batching window of {self.mapping.batching_window_s:g} s"
+        else:
+            cause = "it is still reading the stream"
+        return printable(f"the trigger {self.name} has not caught up within {seconds:g} s, because {cause}")
+
+    async def _catch_up(self) -> None:
         clock, remote = self._context.clock, self._context.remote
         began = clock.monotonic()
         if self._context.wait_for_stream is not None:
@@ -563,6 +591,11 @@ class Trigger:
 
     async def _read_checkpoint(self, shard: str) -> str | None:
         return await self._context.checkpoints.read(self.name, shard)
+
+
+def check_timeout(timeout: object) -> None:
+    if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
+        raise ValueError(f"timeout must be a number of seconds above 0, not {timeout!r}")
 
 
 def _is_open(shard: dict[str, Any]) -> bool:

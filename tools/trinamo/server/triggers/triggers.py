@@ -323,6 +323,18 @@ class Triggers:
             self.remove(trigger)
         self._context.checkpoints.clear()
 
+    def unblock(
+        self, name: str, account: str | None, event_id: str | None, begins: bool
+    ) -> dict[str, Any] | None:
+        """Begin a skip or a bisection, or only look at its outcome. Returns None if the trigger is not in this process."""
+        for trigger, place in self._places.items():
+            if (trigger.name, place.get("account")) == (name, account):
+                blockages = trigger._invoker.blockages
+                if begins:
+                    blockages.begin(event_id)
+                return {"outcome": blockages.outcome(event_id)}
+        return None
+
     def show(self) -> list[dict[str, Any]]:
         """Return all triggers as JSON."""
         return [trigger.show() | place for trigger, place in self._places.items()]

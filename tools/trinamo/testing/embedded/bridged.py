@@ -106,9 +106,9 @@ class BridgedTrigger:
         """Return when the trigger is certain to read all later writes."""
         await self._thread.run(self._trigger.wait_positioned)
 
-    async def caught_up(self) -> None:
-        """Return when everything written before this call has been processed or discarded."""
-        await self._thread.run(self._trigger.caught_up)
+    async def caught_up(self, timeout: float | None = None) -> None:
+        """Return when everything written before this call has been processed or discarded: see `Trigger.caught_up`."""
+        await self._thread.run(partial(self._trigger.caught_up, timeout))
 
 
 class BridgedCluster(AsyncControlMethods):

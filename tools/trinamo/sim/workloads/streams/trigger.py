@@ -1,5 +1,5 @@
 """The trigger workload: a function is called with the changes of a table (`DeliveryChecker`), while the function fails
-and the trigger crashes.
+and the trigger crashes. Some records fail in every call, and an operator skips them (`Operator`).
 
 A crash of the trigger is that of its process: the next one continues from the table of checkpoints. A checkpoint that
 was written before the crash may become visible only after the restart, so records may be delivered again.
@@ -20,6 +20,7 @@ from trinamo.server.triggers.trigger import Trigger as Running
 from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, WorkloadContext
 from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker, Record
+from trinamo.sim.workloads.streams.operator import Operator, is_poison
 from trinamo.sim.workloads.streams.server_trigger import ServerTrigger
 from trinamo.sim.workloads.workload import Workload, declare
 from trinamo.sim.world.clock import SimulatedClock
@@ -50,6 +51,7 @@ class Trigger(Workload):
         self.deliveries = DeliveryChecker(self, TABLE)
         self.records: list[Record] = []
         self._clock = SimulatedClock()
+        self._operator = Operator(context, self.records)
 
     async def act(self, client: str, node: NodeId) -> None:
         await self.deliveries.write_any(client, node)
@@ -67,13 +69,13 @@ class Trigger(Workload):
             while context.now() < until:
                 life_s = min(context.rng.expovariate(1 / LIFE_MEAN_S), until - context.now())
                 with trio.move_on_after(life_s):
-                    await self._running().run()
+                    await self._run_trigger()
                 await context.sleep(context.rng.expovariate(1 / CALL_MEAN_S))
 
     async def check(self) -> list[str]:
         wrong: list[str] = ["the deliveries were not checked"]
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._running().run)
+            nursery.start_soon(self._run_trigger)
             begin = self.context.now()
             while self.context.now() - begin < WITHIN_S:
                 await self.context.sleep(5 * POLL_S)
@@ -81,7 +83,7 @@ class Trigger(Workload):
                 if not wrong:
                     break
             nursery.cancel_scope.cancel()
-        return wrong
+        return self._operator.violations + wrong
 
     async def check_last(self) -> list[str]:
         """Run two tests as a user would: with a trigger of the same name, a day in several steps, and a reset."""
@@ -103,12 +105,15 @@ class Trigger(Workload):
     async def _control(self, name: str, body: dict[str, Any]) -> bool:
         return isinstance(await self.sender.control("tester", name, body, PATIENCES_S[-1]), Done)
 
-    def _running(self) -> Running:
-        """Return a trigger that knows only the stored checkpoints."""
+    async def _run_trigger(self) -> None:
+        """Run a trigger that knows only the stored checkpoints."""
         means = TriggerContext(
             self._ask, self._clock, self.context.wall, self.context.rng, Checkpoints(self._ask)
         )
-        return Running("trigger", TABLE, MAPPING, self._call, None, means)
+        trigger = Running("trigger", TABLE, MAPPING, self._call, self._operator.on_failure, means)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._operator.watch, trigger._invoker.blockages)
+            await trigger.run()
 
     async def _ask(
         self, operation: str, parameters: Mapping[str, Any], region: str | None = None
@@ -125,7 +130,12 @@ class Trigger(Workload):
         """Act as the function, which fails at its beginning or at its end."""
         rng = self.context.rng
         await self.context.sleep(rng.expovariate(1 / CALL_MEAN_S))
+        self._operator.note_call(event["Records"])
+        if any(map(is_poison, event["Records"])):
+            raise FunctionFailed("the function cannot process one of these records")
         fate = rng.random()
+        if self._operator.has_named(event["Records"]):  # a skip would rightly drop a record that fails alone
+            fate = 1.0
         if fate > FAILURE_RATE / 2:
             self.records += event["Records"]
         if fate < FAILURE_RATE:
