@@ -6,9 +6,9 @@ import pytest
 import trio
 
 from trinamo.client import connect
+from trinamo.client.calls.pace import Pace
 from trinamo.client.errors import DynamoError
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
 from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed
 from trinamo.copying.table_copy import CopyPlan, TableCopy

@@ -12,13 +12,13 @@ from cli.test_copy import STREAM, sides  # noqa: F401 - a fixture
 from cli.test_table_copy import line  # noqa: F401 - a fixture
 from dynamodb.support.server import command
 from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.pace import Pace
 from trinamo.client.errors import error_of
 from trinamo.client.network.origin import Origin
 from trinamo.client.network.transport import Lost
 from trinamo.client.retries import Policy
 from trinamo.copying.auto_scaling import scaling_origin
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
 from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed
 from trinamo.copying.table_copy import CopyPlan, TableCopy

@@ -7,11 +7,11 @@ import pytest
 import trinamo.testing
 from trinamo.client import connect
 from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.pace import Pace
 from trinamo.client.errors import OutcomeUnknown
 from trinamo.client.network.transport import BODY_SIZE_MAX, Lost, dump
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
 from trinamo.copying.progress import CopyFailed
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.engines import key, table

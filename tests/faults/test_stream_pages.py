@@ -6,8 +6,8 @@ import pytest
 import trio
 
 from trinamo.client import connect
+from trinamo.client.calls.pace import Pace
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from trinamo.faults import InvalidFault
 from trinamo.testing import cluster, cluster_in_thread

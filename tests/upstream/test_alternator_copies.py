@@ -7,8 +7,8 @@ import pytest
 import trio
 
 from trinamo.client import connect
+from trinamo.client.calls.pace import Pace
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from upstream.alternator import alternator
 from upstream.alternator_vectors import NEAR, NEAR_ON_AWS

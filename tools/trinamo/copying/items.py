@@ -9,20 +9,17 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Itera
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
-import attrs
 import orjson
 
 from trinamo.client.calls.batches import WRITES_MAX, get_all, write_all
-from trinamo.client.environment import Environment
+from trinamo.client.calls.pace import Pace
 from trinamo.copying.definitions import Table
 from trinamo.model.values.numbers import canonical
 
 Item = dict[str, Any]
 
-PAGE_ITEMS_MAX: Final = 500
 _BATCH_SIZE_MAX: Final = 1_000_000  # of JSON. DynamoDB accepts 16 MB, but nginx by default only 1 MiB
 _EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB keeps an item whose time is longer ago
-_PAGES_A_SECOND: Final = 10  # with a rate, so that the load is even
 
 
 class ItemState(NamedTuple):
@@ -36,31 +33,6 @@ Write = Callable[[Sequence[ItemState]], Awaitable[None]]
 """Gives keys of the target these states."""
 OnItems = Callable[[int], None]
 """Gets the number of items that a step has finished."""
-
-
-@attrs.define
-class Pace:
-    """Keeps all tasks of a copy together within `rate` items a second. None is no limit."""
-
-    environment: Environment
-    rate: float | None = None
-    _free_at: float = 0.0
-
-    @property
-    def page_items(self) -> int:
-        return (
-            PAGE_ITEMS_MAX
-            if self.rate is None
-            else max(1, min(PAGE_ITEMS_MAX, int(self.rate / _PAGES_A_SECOND)))
-        )
-
-    async def take(self, items: int) -> None:
-        """Return when so many more items are within the rate."""
-        if self.rate is not None:
-            now = self.environment.monotonic()
-            begin = max(now, self._free_at)
-            self._free_at = begin + items / self.rate
-            await self.environment.sleep(begin - now)
 
 
 async def scan(

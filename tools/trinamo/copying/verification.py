@@ -12,10 +12,10 @@ import attrs
 import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
+from trinamo.client.calls.pace import Pace
 from trinamo.copying.definitions import Table
 from trinamo.copying.items import (
     Item,
-    Pace,
     Write,
     fingerprint,
     is_live,

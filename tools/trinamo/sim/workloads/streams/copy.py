@@ -15,12 +15,13 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.pace import Pace
 from trinamo.client.environment import ByteStream, Rng
 from trinamo.client.errors import ClientError, error_of
 from trinamo.client.network.transport import Lost, Unsent
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Item, Pace
+from trinamo.copying.items import Item
 from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress
 from trinamo.copying.table_copy import CopyPlan, TableCopy
