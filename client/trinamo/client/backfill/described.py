@@ -1,0 +1,71 @@
+"""What a table's description says about an update: whether DynamoDB accepts it, and its write units. Pure."""
+
+import math
+from collections.abc import Mapping
+from typing import Any
+
+from trinamo.client.codec.plain import from_item
+from trinamo.model.requests.limits import ITEM_SIZE_MAX, WRITE_UNIT_SIZE
+from trinamo.model.values.items import Item, type_of
+from trinamo.model.values.sizes import item_size
+
+
+class DescribedTable:
+    """A table, from its TableDescription."""
+
+    def __init__(self, description: Mapping[str, Any]) -> None:
+        self.key = _key_of(description)
+        self._types = {
+            each["AttributeName"]: each["AttributeType"] for each in description["AttributeDefinitions"]
+        }
+        self._indexes = [
+            *description.get("GlobalSecondaryIndexes", ()),
+            *description.get("LocalSecondaryIndexes", ()),
+        ]
+        self._index_keys = {name: each["IndexName"] for each in self._indexes for name in _key_of(each)}
+
+    def key_of(self, item: Item) -> Item:
+        return {name: item[name] for name in self.key}
+
+    def describe(self, item: Item) -> str:
+        """Return the primary key of an item, for messages."""
+        return repr(from_item(self.key_of(item)))
+
+    def check(self, old: Item, new: Item) -> None:
+        """Raise `ValueError` if DynamoDB would reject the new item, so that a dry run shows it."""
+        for name, index in self._index_keys.items():
+            wanted = self._types[name]
+            if name in new and new[name] != old.get(name) and not new[name].get(wanted):
+                found = "an empty one" if wanted in new[name] else type_of(new[name])
+                raise ValueError(f"the index {index} needs a value of type {wanted} in {name}, not {found}")
+        if item_size(new) > ITEM_SIZE_MAX:
+            raise ValueError("the item would be larger than 400 KB")
+
+    def write_units(self, old: Item, new: Item) -> int:
+        """Return the units of an update, in the table and its indexes."""
+        units = max(_units(old), _units(new))
+        for index in self._indexes:
+            before, after = self._entry(index, old), self._entry(index, new)
+            if any(before.get(name) != after.get(name) for name in _key_of(index)):
+                units += _units(before) + _units(after)
+            elif before != after:
+                units += max(_units(before), _units(after))
+        return units
+
+    def _entry(self, index: Mapping[str, Any], item: Item) -> Item:
+        """Return what an index has of an item, which may be nothing."""
+        key, projection = _key_of(index), index.get("Projection", {})
+        if not all(name in item for name in key):
+            return {}
+        if projection.get("ProjectionType", "ALL") == "ALL":
+            return item
+        names = (*self.key, *key, *projection.get("NonKeyAttributes", ()))
+        return {name: item[name] for name in names if name in item}
+
+
+def _key_of(described: Mapping[str, Any]) -> list[str]:
+    return [each["AttributeName"] for each in described["KeySchema"]]
+
+
+def _units(item: Item) -> int:
+    return math.ceil(item_size(item) / WRITE_UNIT_SIZE)
