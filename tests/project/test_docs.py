@@ -21,7 +21,9 @@ from trinamo.faults.verbs import ALIASES, KNOWN
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
 # The comments of blocks that `test_the_tutorial_goes_as_it_says`, `test_an_excerpt_is_part_of_its_file` and others run.
-RUN = re.compile(r"(file|append to|prints|fails with|from|example|checked by): |of the JavaScript example")
+RUN = re.compile(
+    r"(file|append to|prints|fails with|starts|from|example|checked by): |of the JavaScript example"
+)
 SECONDS_MAX = 300
 
 

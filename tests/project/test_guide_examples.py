@@ -5,6 +5,8 @@ A comment above a block makes it a step. The steps of a page run in order, in on
     <!-- file: NAME -->         saves the block, and `append to: NAME` extends that file
     <!-- prints: TEXT -->       runs the block in a shell; it must succeed, and print the text
     <!-- fails with: TEXT -->   likewise, but its status must be 1
+    <!-- starts: server -->     starts the block's server, in place of an earlier one. The page then uses its address
+    <!-- starts: service -->    starts the block's program, and waits for its first line. It must run until `trinamo restore`
 
 If the next block is a `text` block without a comment, the command must print its lines too. "…" stands for any text.
 If a page links to `transact.py`, the folder has that file.
@@ -15,15 +17,16 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
 
 from own_settings import neutral_environment
 from project.test_docs import DOCS, SECONDS_MAX, guide
-from project.test_readme import BLOCK
+from project.test_readme import BLOCK, DEFAULT_URL, READY, read_until
 
-STEP = re.compile(r"(?P<kind>file|append to|prints|fails with): (?P<what>.+)")
+STEP = re.compile(r"(?P<kind>file|append to|prints|fails with|starts): (?P<what>.+)")
 TUTORIAL = DOCS / "start/tutorial.md"  # `test_docs.py` follows it
 PAGES = [page for page in guide() if page != TUTORIAL]
 
@@ -48,15 +51,44 @@ def test_the_first_python_example_is_a_whole_file(page):
     assert [note for note in notes[:1] if not note.startswith(("file: ", "checked by: "))] == []
 
 
+@contextmanager
+def running(code, folder, environment):
+    """Yield the first line of a program that must keep running."""
+    command = ["bash", "-euc", f"exec {code}"]
+    with subprocess.Popen(command, cwd=folder, env=environment, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield read_until(process, "\n")
+            assert process.poll() is None, code
+        finally:
+            process.terminate()
+
+
+@pytest.fixture
+def programs():
+    with ExitStack() as server, ExitStack() as service:
+        yield {"server": server, "service": service}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("page", [page for page in PAGES if any(steps_of(page))], ids=name_of)
-def test_the_steps_of_a_page_go_as_it_says(page, tmp_path):
+def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs):
     environment = neutral_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
     if "(../recipes/transact.py)" in page.read_text(encoding="utf-8"):
         shutil.copy(DOCS / "recipes/transact.py", tmp_path)
     has_run = False
     for kind, what, code, shown in steps_of(page):
+        url = environment.get("TRINAMO_URL")
+        if kind == "starts":
+            programs[what].close()
+            port = f" --port {url.rpartition(':')[2] if url else 0}" if what == "server" else ""
+            line = programs[what].enter_context(running(code.strip() + port, tmp_path, environment))
+            if what == "server":
+                environment["TRINAMO_URL"] = READY.fullmatch(line)["url"]
+            continue
+        code = code.replace(DEFAULT_URL, url or DEFAULT_URL)
+        if "trinamo restore" in code:
+            programs["service"].close()
         if kind in ("file", "append to"):
             (tmp_path / what).parent.mkdir(parents=True, exist_ok=True)
             with (tmp_path / what).open("w" if kind == "file" else "a", encoding="utf-8") as file:
