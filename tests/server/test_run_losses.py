@@ -15,6 +15,10 @@ def warnings_in(logs):
     return [each for each in logs if each["log_level"] == "warning"]
 
 
+async def force_replacement(user, name="tab"):
+    await user.UpdateTable(TableName=name, DeletionProtectionEnabled=True)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("is_sandbox", [False, True])
 async def test_the_reader_of_an_emptied_stream_is_told_once(autojump_clock, monkeypatch, is_sandbox):
@@ -33,6 +37,7 @@ async def test_the_reader_of_an_emptied_stream_is_told_once(autojump_clock, monk
         with capture_logs() as logs:
             for name in tables:
                 await user.write(name, a="test")
+                await force_replacement(user, name)
             await run.back()
             assert not warnings_in(logs)
             assert [len(await user.records(name)) for name in [*tables] * 2] == [0, 1, 0, 0] * 2
@@ -48,7 +53,7 @@ async def test_a_reader_of_new_records_or_of_a_new_table_is_not_told(autojump_cl
         await user.create(**STREAM)
         await user.write(a="setup", b="setup")
         await run.take()
-        await user.write(a="test")
+        await force_replacement(user)
         await run.back()
         with capture_logs() as logs:
             stream = {"StreamArn": await user.described("LatestStreamArn")}
@@ -74,7 +79,7 @@ async def test_a_restore_to_a_time_of_the_setup_is_reported(autojump_clock, stre
         await trio.sleep(5)
         await user.write(a="new")
         await run.take()
-        await user.write(a="test")
+        await force_replacement(user)
         with capture_logs() as logs:
             await run.back()
             restore = user.RestoreTableToPointInTime

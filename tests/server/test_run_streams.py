@@ -19,10 +19,13 @@ async def state_of(user):
     return await user.described("LatestStreamArn"), await user.records(), await user.items()
 
 
-async def check_three_tests(user, back):
+async def check_four_tests(user, back):
+    """The table is replaced after the second test."""
     first = await state_of(user)
-    for _ in range(3):
+    for number in range(4):
         await user.write(a="test", z="test")
+        if number == 1:
+            await user.UpdateTable(TableName="tab", DeletionProtectionEnabled=True)
         await back()
         assert await state_of(user) == first
     return first[1]
@@ -42,7 +45,7 @@ async def test_a_return_restores_the_arn_and_the_records(autojump_clock, setting
         await user.write(a="x", b=None, c="x")
         await user.write(a="y")
         await run.take()
-        records = await check_three_tests(user, run.back)
+        records = await check_four_tests(user, run.back)
         assert records == [("a", "early", "x"), ("a", "x", "y"), ("b", "early", None), ("c", None, "x")]
 
 
@@ -54,7 +57,7 @@ async def test_a_stream_of_keys_is_restored_after_a_split_in_frozen_time(autojum
         await user.control("POST", "split", table="tab")
         await user.write(**dict.fromkeys("abcdef", "y"))
         await run.take()
-        assert len(await check_three_tests(user, run.back)) == 12
+        assert len(await check_four_tests(user, run.back)) == 12
 
 
 @pytest.mark.slow
@@ -65,7 +68,7 @@ async def test_an_initial_table_of_a_sandbox_keeps_its_stream(autojump_clock, wr
         user, run = await in_sandbox(*outside, INITIAL)
         await user.write(**writes)
         await (run.take() if of_run else user.do("checkpoint"))
-        records = await check_three_tests(user, run.back if of_run else lambda: user.do("reset"))
+        records = await check_four_tests(user, run.back if of_run else lambda: user.do("reset"))
         assert len(records) == 1 + len(writes)
 
 
@@ -92,7 +95,7 @@ async def test_the_repeated_writes_are_not_in_the_history_of_the_table(autojump_
             await user.write(a=value)
         await user.UpdateContinuousBackups(TableName="tab", **recovery)
         await run.take()
-        await user.write(a="test")
+        await user.UpdateTable(TableName="tab", DeletionProtectionEnabled=True)
         await run.back()
         assert [each["history_bytes"] for each in (await user.control("GET", "cluster"))["tables"]] == [0]
         await user.RestoreTableToPointInTime(
@@ -101,7 +104,9 @@ async def test_the_repeated_writes_are_not_in_the_history_of_the_table(autojump_
         assert (await user.items("copy"), len(await user.records())) == ({"a": "y"}, 2)
 
 
-async def test_a_stream_with_too_many_records_begins_again(autojump_clock, monkeypatch):
+async def test_a_stream_with_too_many_records_begins_again_if_its_table_is_replaced(
+    autojump_clock, monkeypatch
+):
     monkeypatch.setattr(stream_copies, "RECORDS_MAX", 1)
     async with running() as (user, run):
         await user.create(**STREAM)
@@ -109,6 +114,9 @@ async def test_a_stream_with_too_many_records_begins_again(autojump_clock, monke
         await run.take()
         arn = await user.described("LatestStreamArn")
         await user.write(a="test")
+        await run.back()
+        assert len(await user.records()) == 2
+        await user.UpdateTable(TableName="tab", DeletionProtectionEnabled=True)
         await run.back()
         assert (await user.records(), await user.items()) == ([], {"a": "x", "b": "x"})
         assert await user.described("LatestStreamArn") != arn

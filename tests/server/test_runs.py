@@ -220,7 +220,7 @@ async def test_the_history_of_a_table_has_nothing_of_the_last_test(autojump_cloc
         id_ = await user.described("TableId")
         await user.write(a="test")
         await run.back()
-        assert await user.described("TableId") != id_
+        assert await user.described("TableId") == id_
         restore = {"SourceTableName": "tab", "TargetTableName": "copy", "UseLatestRestorableTime": True}
         await user.RestoreTableToPointInTime(**restore)
         assert await user.items("copy") == {"a": "x", "b": "x"}

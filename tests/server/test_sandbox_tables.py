@@ -54,7 +54,7 @@ def arn(box, table="plain"):
     return f"arn:aws:dynamodb:{REGION}:{box.id}:table/{table}"
 
 
-async def test_only_used_tables_are_created_and_only_a_written_stream_is_replaced(autojump_clock):
+async def test_only_used_tables_are_created_and_a_reset_keeps_them(autojump_clock):
     async with sandbox() as box:
         async with trio.open_nursery() as nursery:
             for pk in "xy":
@@ -66,9 +66,10 @@ async def test_only_used_tables_are_created_and_only_a_written_stream_is_replace
         }
         await keys_of(box, "recovered")
         await box.do("checkpoint")
-        assert (kept := created(box)).keys() == {"plain", "recovered"}
+        assert created(box).keys() == {"plain", "recovered"}
         for table in "plain", "streamed":
             await box.PutItem(TableName=table, Item=item("z", "g"))
+        kept = created(box)
         await box.do("reset")
         assert created(box) == kept
 

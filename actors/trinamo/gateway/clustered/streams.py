@@ -30,7 +30,7 @@ from trinamo.model.streams.streams import (
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.messages.streams import ReadShard, ReadShards, SeekTimestamp, ShardList
-from trinamo.partition.state.feed import EXPIRED, UNCHANGED, decode_change
+from trinamo.partition.state.feed import EXPIRED, HIDDEN, decode_change
 from trinamo.world import Clock
 
 READS_PER_SECOND_MAX: Final = 10  # DynamoDB: two readers of a shard, each five times a second
@@ -179,7 +179,7 @@ class ClusterStreams:
                 change.reason == EXPIRED,
             )
             for position, change in changes
-            if change.reason not in UNCHANGED
+            if change.reason not in HIDDEN
         ]
         rest = None if found.ended else Position(found.rest[0] + offset, found.rest[1])
         return ShardSlice(shown, rest, caught_up=not found.rows)

@@ -21,6 +21,7 @@ from trinamo.partition.state.feed import (
     BACKFILLED,
     TRIM_AT_ONCE,
     TRIMMED,
+    UNDONE,
     decode_change,
     decode_position,
     encode_position,
@@ -81,14 +82,14 @@ class TrimFeed(Command):
 
 @frozen
 class TrimBackfill(Command):
-    """Removes the backfill records of the entries from `first` on and before `below`, although streams keep other records."""
+    """Removes the backfill and undone records of the entries from `first` on and before `below`. Streams keep the others."""
 
     first: int
     below: int
 
     def apply(self, update: "StateUpdate") -> None:
         for index, number, record in list(update.feed_records(self.below, self.first)):
-            if decode_change(record).reason == BACKFILLED:
+            if decode_change(record).reason in (BACKFILLED, UNDONE):
                 update.remove_record(index, number, len(record))
 
 

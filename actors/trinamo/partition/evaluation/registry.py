@@ -19,6 +19,7 @@ from trinamo.partition.evaluation import (
     key_range,
     renewal,
     replication,
+    rewind,
     transactions,
     writes,
 )
@@ -38,6 +39,7 @@ from trinamo.partition.messages.replication import (
     SaveResync,
 )
 from trinamo.partition.messages.requests import CompareAndSwap, Configure, PartitionRequest, Write
+from trinamo.partition.messages.rewind import Rewind
 from trinamo.partition.messages.splits import CancelSplit, EndRange, InheritCursors, Purge, SubtractMoved
 from trinamo.partition.messages.streams import Roll
 from trinamo.partition.messages.transactions import (
@@ -81,9 +83,10 @@ COMMANDS: Final[dict[int, type[Command]]] = {
     27: RemoveStamps,
     28: SetReplicationRow,
     29: renewal.Erase,
+    30: rewind.ForgetChanges,
 }
-IN_MEMORY_ONLY: Final = (renewal.Erase,)
-"""These commands are no part of the format of data directories, because only clusters in memory keep spares."""
+IN_MEMORY_ONLY: Final = (renewal.Erase, rewind.ForgetChanges)
+"""These commands are no part of the format of data directories, because only clusters in memory keep spares or rewind."""
 
 EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], Message]]] = {
     Write: writes.write,
@@ -114,6 +117,7 @@ EVALUATORS: Final[dict[type[PartitionRequest[Any]], Callable[[Any, Evaluation], 
     ReadStamps: replication.read_stamps,
     RecordUndelivered: replication.record_undelivered,
     Renew: renewal.renew,
+    Rewind: rewind.rewind,
 }
 
 

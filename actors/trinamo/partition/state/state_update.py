@@ -22,13 +22,21 @@ from trinamo.partition.state.feed import (
     record_key,
     unchanged,
 )
-from trinamo.partition.state.history import History, Totals, age_key, size_of_rows, version_key
+from trinamo.partition.state.history import (
+    AFTER_VERSIONS,
+    TIME_SIZE,
+    History,
+    Totals,
+    age_key,
+    size_of_rows,
+    version_key,
+)
 from trinamo.partition.state.item_counts import count_change
 from trinamo.partition.state.locks import Locks
 from trinamo.partition.state.settings import Settings
 from trinamo.partition.state.shards import Shards
 from trinamo.partition.state.stamps import is_from
-from trinamo.partition.state.stored import encode_header, encode_value, item_of
+from trinamo.partition.state.stored import encode_header, encode_value, item_of, version_of
 
 
 class State(Protocol):
@@ -248,12 +256,29 @@ class StateUpdate:
             self._count_history(size, 0)
 
     def remove_version(self, key: bytes, time_us: int) -> None:
-        """Remove a version from the history, if it is still there."""
+        """Remove a version from the history, if it is still there. No earlier state can be read then."""
+        self._remove_version(key, time_us, horizon_us=time_us)
+
+    def forget_versions(self, keys: Iterable[bytes], after: int) -> None:
+        """Remove the versions that the entries after `after` gave to some keys, as if those entries had changed nothing."""
+        chosen, history = set(keys), self.state.history
+        found = {
+            (each.key, each.time_us) for key in chosen for each in history.versions(key, key + AFTER_VERSIONS)
+        }
+        for kind, row in self._written:
+            if kind == Kind.VERSION and row[:-TIME_SIZE] in chosen:
+                found.add((row[:-TIME_SIZE], int.from_bytes(row[-TIME_SIZE:])))
+        for key, time_us in sorted(found):
+            stored = self.get(Kind.VERSION, version_key(key, time_us))
+            if stored is not None and version_of(stored)[1] > after:
+                self._remove_version(key, time_us, horizon_us=0)
+
+    def _remove_version(self, key: bytes, time_us: int, *, horizon_us: int) -> None:
         age = self.get(Kind.AGE, age_key(key, time_us))
         if age is not None:
             self.delete(Kind.AGE, age_key(key, time_us))
             self.delete(Kind.VERSION, version_key(key, time_us))
-            self._count_history(-int.from_bytes(item_of(age)), time_us)
+            self._count_history(-int.from_bytes(item_of(age)), horizon_us)
 
     def _count_history(self, added: int, horizon_us: int) -> None:
         before = self.state.history.totals if self._history is None else self._history[2]
@@ -292,7 +317,7 @@ class StateUpdate:
         for index, number, record in self.state.feed.records((first, 0), below):
             if (index, number) not in self._removed:
                 yield index, number, record
-        for (index, number), record in list(self._records.items()):
+        for (index, number), record in sorted(self._records.items()):
             if first <= index < below:
                 yield index, number, record
 
@@ -302,6 +327,14 @@ class StateUpdate:
         if self._records.pop((index, number), None) is None:
             self._removed.add((index, number))
         self._feed_size -= size
+
+    def replace_record(self, index: int, number: int, size: int, record: bytes) -> None:
+        """Replace a record of `size` bytes."""
+        self._batch.put(FEED, record_key(index, number), record)
+        if (index, number) not in self._records:
+            self._removed.add((index, number))
+        self._records[index, number] = record
+        self._feed_size += len(record) - size
 
     def position(self, cursor: str) -> int:
         """Return the last entry that a consumer has read."""

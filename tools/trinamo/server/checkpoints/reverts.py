@@ -71,12 +71,11 @@ def _versions(tables: Sequence[TableRecord]) -> dict[str, int]:
 
 
 def can_revert(record: TableRecord) -> bool:
-    """Whether a table keeps no record of its changes: in a stream, for PITR, in Kinesis or in other Regions."""
-    keeps_changes = record.streams or record.keeps_history or record.target_spec.destinations
+    """Whether a table keeps its changes to itself, and sends none to Kinesis or to other Regions."""
     # With `--shared`, all Regions have one table, and its replicas are only listed in `shared_replicas`.
     is_global = record.member is not None or record.shared_replicas
     # A record that is not visible, such as a backup, takes no writes.
-    return record.is_visible and not keeps_changes and not is_global
+    return record.is_visible and not record.target_spec.destinations and not is_global
 
 
 async def revert(node: Node, record: TableRecord, keys: Collection[bytes], old: Mapping[bytes, Put]) -> bool:

@@ -23,6 +23,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.node.node import NodeConfig
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
 from trinamo.server.checkpoints.losses import Losses
+from trinamo.server.checkpoints.rewinds import Rewinds
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
@@ -65,6 +66,7 @@ class SandboxedCluster(LiveCluster, Protocol):
     node_config: NodeConfig
     open_requests: OpenRequests
     permissions: Permissions
+    rewinds: Rewinds
     triggers: Triggers
     usage: ClusterUsage
     wall_clock: WallClock

@@ -30,6 +30,7 @@ from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.calls import call
 from trinamo.server.checkpoints.losses import Losses
+from trinamo.server.checkpoints.rewinds import Rewinds
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_stream
 from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
@@ -161,6 +162,7 @@ class Cluster:
         self.functions |= {"add aliases": self._add_aliases, "end aliases": self._end_aliases}
         self.layers = Layers()
         self.losses: Losses = Losses(self)
+        self.rewinds: Rewinds = Rewinds(self)
         self.engine: ServiceEngine = Nodes(self, single, machines) if engine is None else engine(self)
         # The parts below get the bare engine for now. The last line wraps it, once the sandboxes exist.
         self.layers.set_engine(self.engine.answer)

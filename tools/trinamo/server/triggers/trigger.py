@@ -326,6 +326,14 @@ class Trigger:
             stream.scope.cancel()
             self._invoker.forget_shards()  # `caught_up` may run before the readers have ended
 
+    def _reread(self, table_id: str) -> None:
+        """Drop the batches if they are from this table, and continue at the first unprocessed record of each shard."""
+        if self._stream is not None and self._stream.table_id == table_id:
+            for shard, reader in self._readers.items():
+                batch = self._invoker.blockages.batches.get(shard)
+                reader.reread([] if batch is None else batch.delivery.unfinished)
+            self._invoker.forget_shards()
+
     # -- streams ----------------------------------------------------------------------------------------------
 
     async def run(self) -> None:

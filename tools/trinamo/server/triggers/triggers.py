@@ -292,6 +292,11 @@ class Triggers:
                 trigger._leave_removed_stream()
         self.hold.end(id_)
 
+    def reread(self, table_id: str) -> None:
+        """Let the triggers of a table read their unprocessed records again, because a reset has removed some."""
+        for trigger in self._places:
+            trigger._reread(table_id)
+
     async def catch_up(self, selects: Selects = any_caller) -> None:
         """Let the selected triggers process the changes so far, but wait at most `CATCH_UP_MAX_S`.
 

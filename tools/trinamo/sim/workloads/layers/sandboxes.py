@@ -27,7 +27,7 @@ from trinamo.sim.workloads.requests import Done, Outcome, Refused, WorkloadConte
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "boxed"
-STREAMED: Final = "streamed"  # a reset replaces this table, and reverts the other
+STREAMED: Final = "streamed"  # a reset rewinds this table, and reverts the other
 _STREAM: Final = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
 INITIAL: Final = tuple(
     InitialTable(Source(name), name, None, declare(name, "k") | more, (), [{"k": {"S": f"{name}/initial"}}])
