@@ -254,6 +254,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "regions": (entry_missing, no_records, nothing_there_at_all),
     "register": (nothing_there,),
     "resets": (one_missing,),
+    "rewinds": (one_missing, no_records),
     "sandboxes": (invented, one_missing),
     "scaling": (other_limits,),
     "scan": (one_missing, one_twice, backwards, invented),

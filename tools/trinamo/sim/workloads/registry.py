@@ -30,6 +30,7 @@ from trinamo.sim.workloads.streams.trigger import Trigger
 from trinamo.sim.workloads.tables.backup import Backup
 from trinamo.sim.workloads.tables.clock import Clock
 from trinamo.sim.workloads.tables.resets import Resets
+from trinamo.sim.workloads.tables.rewinds import Rewinds
 from trinamo.sim.workloads.tables.scaling import Scaling
 from trinamo.sim.workloads.tables.tables import Tables
 from trinamo.sim.workloads.tables.throttling import Throttling
@@ -74,4 +75,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "blackout": Blackout,
     "writes": Writes,
     "conflicts": Conflicts,
+    "rewinds": Rewinds,
 }
