@@ -29,4 +29,5 @@ def test_consecutive_seeds_have_all_workloads(first):
     assert {name for seed in seeds for name in draw_workloads(seed)} == set(WORKLOADS) - {
         "conflicts",
         "rewinds",
+        "snapshots",
     }

@@ -258,6 +258,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "sandboxes": (invented, one_missing),
     "scaling": (other_limits,),
     "scan": (one_missing, one_twice, backwards, invented),
+    "snapshots": (one_missing,),
     "stock": (one_missing, one_twice, entry_missing),
     "stream": (record_missing, record_twice, records_exchanged),
     "strong": (nothing_there,),

@@ -1,9 +1,10 @@
-"""Bugs in LSIs, item counts and TTL."""
+"""Bugs in LSIs, item counts, TTL and named snapshots."""
 
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.partition.state.item_commands import DeleteIndexEntry, ExpireItem
 from trinamo.partition.state.item_counts import count_change
+from trinamo.server.control.snapshot_file import SnapshotReader
 
 BUGS = (
     Bug(
@@ -29,5 +30,13 @@ BUGS = (
         new="USER",
         scenario=whole_cluster("ttl"),
         reason="shows that a user deleted",
+    ),
+    Bug(
+        "a named snapshot has the rows of its first table only",
+        SnapshotReader.snapshot,
+        old="spool, start, end)",
+        new="spool, start, start if copies else end)",
+        scenario=whole_cluster("snapshots"),
+        reason="the tables of N.* differ",
     ),
 )

@@ -32,6 +32,7 @@ from trinamo.sim.workloads.tables.clock import Clock
 from trinamo.sim.workloads.tables.resets import Resets
 from trinamo.sim.workloads.tables.rewinds import Rewinds
 from trinamo.sim.workloads.tables.scaling import Scaling
+from trinamo.sim.workloads.tables.snapshots import Snapshots
 from trinamo.sim.workloads.tables.tables import Tables
 from trinamo.sim.workloads.tables.throttling import Throttling
 from trinamo.sim.workloads.transactions.bank import Bank
@@ -76,4 +77,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "writes": Writes,
     "conflicts": Conflicts,
     "rewinds": Rewinds,
+    "snapshots": Snapshots,
 }
