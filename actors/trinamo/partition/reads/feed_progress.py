@@ -33,6 +33,8 @@ BACKLOG_BYTES_MAX: Final = 32 << 20
 CURSORS_READ_EVERY: Final = 128  # log entries
 URGENT_BYTES: Final = 32 << 10
 """An index worker stops collecting changes when their records have this size: about thirty changes of small items."""
+FAR_BEHIND_BYTES: Final = 1 << 20
+"""An index applies so many in about a tenth of a second, for which a read would then wait."""
 
 
 @attrs.frozen(eq=False)
@@ -161,6 +163,11 @@ class FeedProgress:
     def is_urgent(self) -> bool:
         """Whether a read waits for an index, or an index lacks so many changes that to collect more would gain nothing."""
         return bool(self._waiting) or self._bytes - self._bytes_applied >= URGENT_BYTES
+
+    @property
+    def may_give_way(self) -> bool:
+        """Whether no read waits for an index, and no index is far behind."""
+        return not self._waiting and self._bytes - self._bytes_applied < FAR_BEHIND_BYTES
 
     async def wait_until_urgent(self) -> None:
         """Return when `is_urgent` is true, or at `wake_collecting`."""
