@@ -9,7 +9,7 @@
 
 from collections.abc import Iterator
 from heapq import merge
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
@@ -18,6 +18,10 @@ from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.partition.state.feed import TRIM_AT_ONCE, decode_change
 from trinamo.partition.state.view import StateView
 from trinamo.supervisor.loop.control_context import ControlContext
+
+SMALL_STEP: Final = 128  # records; a replica removes them in less than a millisecond
+SMALL_EXCESS: Final = 8 << 20
+"""Beyond so many bytes, steps are large. Small ones might not keep up with the writes."""
 
 _log = Logger("trinamo.cluster")
 
@@ -60,12 +64,13 @@ class FeedBound:
     def _next_step(self) -> tuple[dict[PartitionId, int], bool]:
         """Return the last entry whose changes each partition removes now, and whether another step must follow."""
         excess, count = self.excess(), 0
+        count_max = min(SMALL_STEP, TRIM_AT_ONCE) if excess < SMALL_EXCESS else TRIM_AT_ONCE
         last_entries: dict[PartitionId, int] = {}
         feeds = [_removable(partition, state) for partition, state in self._states().items()]
         for record in merge(*feeds):
             if excess <= 0:
                 break
-            if count == TRIM_AT_ONCE:
+            if count == count_max:
                 return last_entries, True
             excess -= record.size
             if record.entry > self._removed_up_to.get(record.partition, 0):
