@@ -31,7 +31,7 @@ from typing import Final, TypeVar
 import attrs
 import trio
 
-from trinamo.bench.benchmarks import project
+from trinamo.bench.benchmarks import project, seeded
 from trinamo.bench.harness import lifecycle, systems
 from trinamo.bench.harness.pytest_plugins import plugin_flags
 from trinamo.bench.harness.rounds import Progress
@@ -342,6 +342,20 @@ def measure_project(rounds: int, progress: Progress) -> tuple[dict[str, dict[str
         progress("running the tests")
         runs = _in_turn(mocks, rounds, lambda name: _time_project(name, folder))
     return {name: _medians(each) for name, each in runs.items()}, skipped
+
+
+def measure_seeded(rounds: int, progress: Progress) -> tuple[dict[str, dict[str, float]], list[str]]:
+    """Return each system's CPU milliseconds for a test of a seeded table, and what was skipped. Raises `BenchmarkFailed`."""
+    mocks, skipped = _installed_mocks()
+    progress("seeded tables")
+    return {name: _medians(each) for name, each in _in_turn(mocks, rounds, _time_seeded).items()}, skipped
+
+
+def _time_seeded(name: str) -> dict[str, float]:
+    with tempfile.TemporaryDirectory() as folder:
+        seeded.write(Path(folder), name)
+        _run_module(_pytest_for(name), name, {}, folder)
+        return seeded.read_times(Path(folder))
 
 
 def _time_project(name: str, folder: str) -> dict[str, float]:

@@ -133,6 +133,11 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
     is_flag=True,
     help="Measure only a project with 3,000 tests, 20 seeded tables and a used queue, beside moto.",
 )
+@click.option(
+    "--seeded",
+    is_flag=True,
+    help="Measure only a test and its reset on a seeded table, also with a stream, PITR or a trigger, beside moto.",
+)
 def testing(
     also: tuple[Path, ...],
     peers: tuple[str, ...],
@@ -143,6 +148,7 @@ def testing(
     unedited: bool,
     steps: bool,
     large_project: bool,
+    seeded: bool,
 ) -> None:
     """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
 
@@ -152,6 +158,7 @@ def testing(
         ("--large-project", large_project, _measure_large_project),
         ("--unedited", unedited, _measure_unedited),
         ("--steps", steps, _measure_steps),
+        ("--seeded", seeded, _measure_seeded),
     )
     chosen = {flag: measure for flag, is_given, measure in parts if is_given}
     if len(chosen) > 1:
@@ -192,10 +199,22 @@ def _measure_steps(rounds: int, as_json: bool) -> None:
 def _measure_large_project(rounds: int, as_json: bool) -> None:
     with measuring() as progress:
         times, skipped = suites.measure_project(rounds, progress)
+    _show_cpu_times("CPU milliseconds in a large project", times, skipped, as_json)
+
+
+def _measure_seeded(rounds: int, as_json: bool) -> None:
+    with measuring() as progress:
+        times, skipped = suites.measure_seeded(rounds, progress)
+    _show_cpu_times("CPU milliseconds of a test and its reset", times, skipped, as_json)
+
+
+def _show_cpu_times(
+    title: str, times: dict[str, dict[str, float]], skipped: list[str], as_json: bool
+) -> None:
     if as_json:
         click.echo(json.dumps({"cpu_ms": times, "skipped": skipped}, indent=2))
-        return
-    Console().print(report.comparison_table("CPU milliseconds in a large project", times), *skipped)
+    else:
+        Console().print(report.comparison_table(title, times), *skipped)
 
 
 @click.command(epilog=examples("trinamo bench vitest client/javascript --files 1 --rounds 1"))
