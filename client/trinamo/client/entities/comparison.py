@@ -143,9 +143,9 @@ def _changes(old: AttributeValue, new: AttributeValue | None, path: str) -> Iter
 
 def _key_fix(template: Template, obj: Any, old: AttributeValue | None, new: AttributeValue | None) -> str:
     if old is None:
-        return "put the object to add it to the index, or declare the index as Sparse"
+        return "run backfill() to add the item to the index, or declare the index as Sparse"
     if new is None:
-        return "put the object to remove it from the index, or change the index's rule"
+        return "run backfill() to remove the item from the index, or change the index's rule"
     values = {name: getattr(obj, name) for name in template.names}
     if template.is_field:
         return fitting_annotation(template.slots[0].field, old)
