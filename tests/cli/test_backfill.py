@@ -1,10 +1,13 @@
 """`trinamo backfill`. The tests of the client cover concurrent writes and faults."""
 
 import json
+import sys
 
 import pytest
 
 from cli.calls import error_of, output_of, run_in_process
+from cli.test_terminal import Terminal, shown
+from trinamo.cli.main import run
 
 RENAME = "SET quantity = if_not_exists(quantity, qty) REMOVE qty", "--filter", "attribute_exists(qty)"
 ITEMS = [
@@ -78,3 +81,22 @@ def test_a_number_in_quotes_does_not_widen_the_filter():
 def test_bad_input_gets_one_line_and_nothing_is_written(arguments, status, message):
     assert message in error_of("backfill", *arguments, status=status)
     assert items() == ITEMS
+
+
+def test_a_terminal_gets_differences_and_a_sentence():
+    text = shown("backfill", "trades", *RENAME, "--dry-run")
+    assert '{"id": "a"}: {"qty": 1} -> {"quantity": 1}' in text
+    assert text.endswith("trades: 2 of 3 items would change (4 read units, 2 write units)")
+
+
+def test_a_terminal_gets_one_line_if_many_items_fail_alike(monkeypatch, capsys):
+    for n in range(10):
+        output_of("item", "put", "trades", json.dumps({"id": str(n)}))
+    monkeypatch.setattr(sys, "stdout", terminal := Terminal())
+    assert run(["backfill", "trades", "SET kind = sale", "--filter", "attribute_not_exists(kind)"]) == 1
+    [line] = capsys.readouterr().err.splitlines()
+    assert ("13 of the items" in line, "put strings in quotes" in line, terminal.getvalue()) == (
+        True,
+        True,
+        "",
+    )

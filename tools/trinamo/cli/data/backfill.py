@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from trinamo.cli.common.service import Service
     from trinamo.client import Backfill, Raw
 
+_ALIKE_MAX: Final = 10
 _RESUME: Final = "run the same command to change the remaining items"
 
 
@@ -98,7 +99,10 @@ def backfill(
         result = _run(service, target, table, total, options)
     except ValueError as error:
         raise click.UsageError(expressions.explain(str(error))) from None
-    _show(table, result, as_json)
+    # If all items fail alike, the changes are wrong, and a list would only hide the line that says so.
+    has_one_cause = not result.changed and len({each.error for each in result.failures}) == 1
+    if not (has_one_cause and result.failed > _ALIKE_MAX and is_interactive(as_json)):
+        _show(table, result, as_json)
     if result.failed:
         first = result.failures[0]
         raise click.ClickException(
