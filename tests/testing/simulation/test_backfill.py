@@ -1,0 +1,87 @@
+"""A backfill that multiplies prices is right beside a writer and a deleter, under every fault. Simpler loops are not."""
+
+from contextlib import suppress
+
+import pytest
+
+from testing.simulation.support import fails, passes, read, table
+from trinamo.client import Add, Attr, ConditionalCheckFailed, Set, TransactionCanceled, connect
+from trinamo.client.errors import ServerError
+
+pytestmark = pytest.mark.slow
+
+DOLLARS = {"raised": 3, "deleted": 5, "quiet": 7}
+PENDING = Attr("unit").missing()
+
+
+def to_cents(item):
+    return Set("price", item["price"] * 100), Set("unit", "cent")
+
+
+async def backfill(items):
+    await items.backfill(to_cents, filter=PENDING, segments=2)
+
+
+def loop(condition):
+    async def run(items):
+        async for item in items.scan(filter=PENDING, consistent=True):
+            with suppress(ConditionalCheckFailed):
+                await items.update({"id": item["id"]}, *to_cents(item), condition=condition)
+
+    return run
+
+
+def beside_a_service(convert):
+    def test(sim):
+        for name, price in DOLLARS.items():
+            table.put_item(Item={"id": name, "price": price})
+
+        async def converter():
+            async with connect(sim) as db:
+                await convert(db.table("items"))
+
+        async def writer():
+            """Adds one dollar, in the item's unit. A transaction can conflict with the backfill's update."""
+            async with connect(sim) as db:
+                for amount, is_its_unit in (1, PENDING), (100, ~PENDING):
+                    with suppress(TransactionCanceled):
+                        async with db.transaction() as t:
+                            changes = Add("price", amount), Set("raises", 1)
+                            t.update("items", {"id": "raised"}, *changes, condition=is_its_unit)
+                        return
+
+        async def deleter():
+            async with connect(sim) as db:
+                await db.table("items").delete({"id": "deleted"})
+
+        first, writing, deleting = sim.together(converter, writer, deleter)
+        [second] = sim.together(converter)  # as after a kill
+        runs = first, second
+        assert all(isinstance(each.error, ServerError | None) for each in runs)  # after ten in a row
+        is_complete = any(not each.killed and each.error is None for each in runs)
+        items = {name: item for name in DOLLARS if (item := read(name))}
+        assert not (deleting.confirmed and "deleted" in items), "a deleted item is back"
+        assert not writing.confirmed or items["raised"]["raises"] == 1
+        for name, item in items.items():
+            assert item.keys() <= {"id", "price", "unit", "raises"}
+            assert "unit" in item or not is_complete
+            dollars = DOLLARS[name] + item.get("raises", 0)
+            assert item["price"] == dollars * (100 if "unit" in item else 1), "a price is wrong"
+
+    return test
+
+
+@pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.soak)])
+def test_the_backfill_passes(nodes):
+    summary = passes(beside_a_service(backfill), nodes=nodes)
+    for fault in "lost_answer", "throttle", "transaction_conflict", "kill", "hold":
+        assert fault in summary.partition("faults tried: ")[2]
+
+
+def test_a_naive_loop_fails():
+    report = fails(beside_a_service(loop(None)), faults=["hold"])
+    assert "a deleted item is back" in report or "a price is wrong" in report
+
+
+def test_a_loop_that_requires_only_a_pending_item_loses_a_write():
+    assert "a price is wrong" in fails(beside_a_service(loop(Attr("id").exists() & PENDING)), faults=["hold"])
