@@ -30,6 +30,7 @@ are divided into *stages*, and all calls get the checks of one stage before any 
     schedule         examines one call, and proves the verdicts
     experiments      what a rule works with
     suite, usage     what the calls of all tests share
+    retractions      how a suite takes back an examination
     coverage         what was left out, and why
     site_names       how a summary names a site
     kinds, hints     the kinds of findings; the words that lower a finding to advice

@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from trinamo.chaos.coverage import Coverage
 from trinamo.chaos.records.reasons import Reason
+from trinamo.chaos.retractions import Retractions
 
 ATTEMPTS_MAX: Final = 4  # for one need; each attempt costs a run of a test
 BOUND: Final = Reason.BOUND
@@ -57,8 +58,9 @@ class Turns:
     kinds. So the counters are keyed by a need together with a set of `kinds`.
     """
 
-    def __init__(self, coverage: Coverage) -> None:
+    def __init__(self, coverage: Coverage, retractions: Retractions) -> None:
         self._coverage = coverage
+        self._retractions = retractions
         self._taken: Counter[Hashable] = Counter()
         """Counts the turns that were taken and not given back."""
         self._attempts: Counter[Hashable] = Counter()
@@ -92,6 +94,8 @@ class Turns:
     def leave_unfinished(self, name: str, key: Hashable, reason: Reason | str) -> None:
         """List `name` in the summary, until `finish` gets the same `key`."""
         self._unfinished[name].add(key)
+        if name not in self._coverage.unfinished:
+            self._retractions.add(self._coverage.unfinished.pop, name, None)
         self._coverage.unfinished[name] = reason
 
     def finish(self, name: str, key: Hashable) -> None:
