@@ -14,6 +14,7 @@ from typing import Final
 OBJECTS_MAX: Final = 2_000_000
 """The new objects after which the collector runs even in a pause. Otherwise garbage would grow without a bound during a long one.
 The largest request has fewer."""
+RARE_OBJECTS: Final = 50_000
 FROZEN_MIN: Final = 10_000  # some versions of Python freeze a few hundred objects themselves
 
 _pauses = 0
@@ -36,6 +37,23 @@ def resume_collector() -> None:
     _pauses -= 1
     if not _pauses and gc.get_threshold()[0] == OBJECTS_MAX:  # otherwise the program has set its own
         gc.set_threshold(*_thresholds)
+
+
+@contextmanager
+def collecting_at_end() -> Iterator[None]:
+    """Collect the new objects after the block, and within it only after `RARE_OBJECTS` of them.
+
+    Most objects are then freed before a collection visits them, and never reach the oldest generation.
+    """
+    thresholds, counts = gc.get_threshold(), gc.get_count()
+    if 0 < thresholds[0] < RARE_OBJECTS:
+        gc.set_threshold(RARE_OBJECTS, *thresholds[1:])
+    try:
+        yield
+    finally:
+        gc.collect(0 if gc.get_count()[1:] == counts[1:] else 1)  # a collection has made some of them older
+        if gc.get_threshold()[0] == RARE_OBJECTS:  # otherwise the program has set its own
+            gc.set_threshold(*thresholds)
 
 
 def collect_if_cheap() -> None:
