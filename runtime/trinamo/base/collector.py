@@ -56,6 +56,16 @@ def collecting_at_end() -> Iterator[None]:
             gc.set_threshold(*thresholds)
 
 
+@contextmanager
+def collector_paused() -> Iterator[None]:
+    """Pause for a block that does not wait, so that no other task runs in the pause."""
+    pause_collector()
+    try:
+        yield
+    finally:
+        resume_collector()
+
+
 def collect_if_cheap() -> None:
     """Collect all generations if the program has frozen its modules, as a server has. In a test process, it could take a second."""
     if gc.get_freeze_count() > FROZEN_MIN:
