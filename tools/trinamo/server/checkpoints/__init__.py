@@ -28,7 +28,7 @@ step around the requests of clients, such as permissions or chaos. docs/design/t
     contents        takes and restores the checkpoints of one account
     saved           what a checkpoint contains
     merging         applies the changes of one checkpoint to another
-    reverts         finds and undoes the writes of a test
+    reverts         undoes the writes of a test
     rewinds         undoes them in a table with a stream or PITR
     stream_copies   the records of a stream
     losses          logs a request for what was not restored

@@ -12,11 +12,12 @@ from trinamo.cluster.view import Routes
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.node.node import Node
 from trinamo.partition.messages.rewind import OldItem, Rewind
-from trinamo.server.checkpoints.reverts import WRITES_MAX, Mark
+from trinamo.server.checkpoints.reverts import WRITES_MAX
 from trinamo.server.checkpoints.saved import Saved
 from trinamo.server.checkpoints.seeds import Rows
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.marks import Mark
 
 _SIZE_AT_ONCE: Final = 1 << 20  # bytes of the items in one request, which become one log entry
 _SKEW_S: Final = 1.0  # a stream's creation time is rounded, and may be from another node's clock

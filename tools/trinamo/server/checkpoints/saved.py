@@ -12,10 +12,10 @@ from trinamo.gateway.database import Put
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition.state.stored import encode_value, item_of, size_of
-from trinamo.server.checkpoints.reverts import Mark
 from trinamo.server.checkpoints.seeds import Rows
 from trinamo.server.checkpoints.spooled_rows import RawRow, SliceIndex, raw_rows
 from trinamo.server.checkpoints.stream_copies import StreamCopy
+from trinamo.server.control.marks import Mark
 from trinamo.supervisor.tables.table_snapshots import SavedTable
 
 Written = frozenset[bytes] | None
