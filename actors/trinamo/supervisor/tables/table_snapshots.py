@@ -52,6 +52,8 @@ RENEW_S: Final = 10.0  # a third of the time after which a restore counts as aba
 
 _log = Logger("trinamo.cluster")
 
+BeforeExchange = Callable[[Sequence[TableRecord]], Awaitable[None]]
+
 
 class CopiedRow(NamedTuple):
     """An item as its partition stored it."""
@@ -218,12 +220,14 @@ async def restore_snapshot(
     *,
     keeps_splits: bool = False,
     targets: Callable[[Tables], CatalogChange] = lambda _: CatalogChange([], []),
+    before_exchange: BeforeExchange | None = None,
 ) -> None:
     """Replace the chosen tables with the copies, which get empty streams. Those of `same_streams` keep their ARNs.
 
     Raises operating errors. Then no table was replaced. After `OutcomeUnknown`, either all or none were replaced.
     All attempts of one restore share the set `attempted`, which collects the ids of their tables. So only one takes effect.
     `targets` gets the restored tables, and returns a change of scalable targets. That is committed with the replacement.
+    `before_exchange` gets the filled hidden tables. Both may raise an operating error, which ends the attempt.
     """
     ids = set() if attempted is None else attempted
     if ids:
@@ -232,7 +236,7 @@ async def restore_snapshot(
         if not ids.isdisjoint(catalog.view.routes):
             return
     restore = _Restore(catalog, router, copies, chosen, clock, same_streams)
-    await restore.run(ids, targets, keeps_splits=keeps_splits)
+    await restore.run(ids, targets, before_exchange, keeps_splits=keeps_splits)
 
 
 class _Restore:
@@ -264,7 +268,12 @@ class _Restore:
         }
 
     async def run(
-        self, attempted: set[str], targets: Callable[[Tables], CatalogChange], *, keeps_splits: bool
+        self,
+        attempted: set[str],
+        targets: Callable[[Tables], CatalogChange],
+        before_exchange: BeforeExchange | None,
+        *,
+        keeps_splits: bool,
     ) -> None:
         for group in self._groups.values():
             await group.move_back_to(int(self._now * 1e6))
@@ -275,6 +284,8 @@ class _Restore:
             await self._fill(hidden)
             await self._begin_consumers(hidden)
             await self._wait_for_histories()
+            if before_exchange is not None:
+                await before_exchange(hidden)
             await self._exchange({record.table_id for record in hidden}, targets)
         except BaseException:
             await self._remove_unfinished_tables()

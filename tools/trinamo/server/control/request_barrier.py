@@ -16,6 +16,8 @@ class RequestBarrier:
         self._in_progress = 0
         self.controls = 0
         """The controls in progress. They are never held back."""
+        self.doubts = 0
+        """How many requests have ended with a server error, or without a response. Their writes may still be on the way."""
         self._opened: trio.Event | None = None  # while requests are held back: set when they may proceed
         self._idle = trio.Event()
         self._holds: dict[str, trio.CancelScope] = {}

@@ -7,8 +7,8 @@ An unnamed snapshot stays in the process that took it. Another one that is to re
 process may be crashed.
 """
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator, Sequence
-from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator, Sequence, Sized
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -18,6 +18,7 @@ import trio
 
 from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import JobLedger, TableRecord
+from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import decode_record, encode_record
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets, targets_replaced
 from trinamo.gateway.control_routes import BadControlRequest
@@ -25,6 +26,7 @@ from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_for_copies
+from trinamo.server.control.kept_tables import KeptTables, likenesses_of
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere
 from trinamo.server.control.majority import on_majority
 from trinamo.server.control.named_snapshots import NamedSnapshots, is_named, no_snapshot
@@ -154,13 +156,21 @@ class Snapshots:
             on_failure.callback(spool.close)
             await wait_until_filled(node.catalog, chosen, node.world.clock, FILLING_MAX_S)
             async with requests_held(self._cluster, id_) as renew:
+                tables = list(filter(chosen, node.view.tables.values()))
+                marks_them = left_out is None and self._may_keep(node, tables)
+                likenesses = await likenesses_of(node, tables if marks_them else (), renew)
                 copies = await take_snapshot(
                     node.catalog, node.router, chosen, node.world.clock, spool, renew
                 )
             on_failure.pop_all()
         is_within = _within(node, account, region)
         targets = (each for each in node.view.targets.values() if is_within(each.key.table))
-        return id_, Snapshot(account, region, spool, copies, copy_targets(node.view, targets))
+        return id_, Snapshot(account, region, spool, copies, copy_targets(node.view, targets), likenesses)
+
+    def _may_keep(self, node: Node, tables: Sized) -> bool:
+        """Whether a restore of these tables may keep some (`kept_tables`)."""
+        # Reads spend capacity too, and only a new table has all of it again.
+        return len(tables) > 1 and self._cluster.processes is None and not node.config.throttling
 
     async def restore(self, id_: str) -> None:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
@@ -177,15 +187,8 @@ class Snapshots:
             await _before_removal(node, account, region)
             within = _within(node, account, region)
             if snapshot.copies or not removal.is_done(node):
-                await restore_snapshot(
-                    node.catalog,
-                    node.router,
-                    snapshot.copies,
-                    chosen,
-                    clock,
-                    attempted=attempted,
-                    targets=partial(targets_replaced, node.view, within, snapshot.targets, clock.wall()),
-                )
+                targets = partial(targets_replaced, node.view, within, snapshot.targets, clock.wall())
+                await self._replace(node, snapshot, chosen, targets, attempted)
             else:
                 with _after_commit():
                     await replace_targets(node.catalog, within, snapshot.targets, clock.wall())
@@ -205,6 +208,31 @@ class Snapshots:
                 await wait_for_copies(
                     self._cluster, filter(_copied(node, account, region), node.view.tables.values())
                 )
+
+    async def _replace(
+        self,
+        node: Node,
+        snapshot: Snapshot,
+        chosen: Chosen,
+        targets: Callable[[Tables], CatalogChange],
+        attempted: set[str],
+    ) -> None:
+        """Make one attempt to replace the chosen tables, except for those that still equal their copies."""
+        known = dict(snapshot.likenesses)
+        snapshot.likenesses.clear()  # so a second attempt replaces all tables
+        async with AsyncExitStack() as hold:
+            kept = KeptTables(node, self._cluster.barrier, hold, known)
+            await restore_snapshot(
+                node.catalog,
+                node.router,
+                await kept.choose(snapshot.copies),
+                lambda table: chosen(table) and table.address not in kept.tables,
+                node.world.clock,
+                attempted=attempted,
+                targets=lambda restored: targets(kept.with_kept(restored)),
+                before_exchange=kept.before_exchange if self._may_keep(node, snapshot.copies) else None,
+            )
+            snapshot.likenesses.update(kept.likenesses())
 
     async def require(self, id_: str) -> None:
         """Raise `BadControlRequest` if no process has this snapshot, or if its file cannot be restored."""

@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Iterable, Mapping
 from contextvars import ContextVar
 from functools import partial
 
+import trio
+
 from trinamo.base import NodeId, OperatingError
 from trinamo.cluster.records import TableRecord
 from trinamo.gateway.charging import bill
@@ -104,7 +106,11 @@ class RequestRouter:
 
     def _end_fast(self, operation: str, done: Done, result: bytes | ApiError | None) -> None:
         self._barrier.leave()
-        done(worded(result, self._wording, operation) if isinstance(result, ApiError) else result)
+        done(self._failure(result, operation) if isinstance(result, ApiError) else result)
+
+    def _failure(self, error: ApiError, operation: str) -> ApiError:
+        self._barrier.doubts += error.status >= 500
+        return worded(error, self._wording, operation)
 
     async def answer(self, request: ApiRequest, gateway: Node | None = None) -> bytes | ApiError:
         """Answer a request of the API with the nodes of this process, and count it. `gateway` is the one that is asked first."""
@@ -164,10 +170,16 @@ class RequestRouter:
                     raise
             return await self._perform(other, request)
         except ApiError as error:
-            return worded(error, self._wording, request.operation)
+            return self._failure(error, request.operation)
         except OperatingError:
+            self._barrier.doubts += 1
             return internal_server_error()
+        except (trio.Cancelled, ReplyDropped):
+            self._barrier.doubts += 1
+            raise
         finally:
+            if request.operation == "BatchExecuteStatement":  # it reports server errors inside a response
+                self._barrier.doubts += bool(self._injector.network_faults.active)
             self._barrier.leave()
 
     def _perform(self, node: Node, request: ApiRequest) -> Awaitable[bytes]:
