@@ -1,16 +1,19 @@
-"""The repairs in UPGRADING.md correct the items of 0.13.0, and a second run changes nothing."""
+"""The repairs in docs/reference/past-losses.md correct the items of earlier releases, and a second run changes nothing."""
 
+import re
 from dataclasses import make_dataclass
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Annotated
 
+import pydantic
 import pytest
 
 from client.test_failed_converters import WrongKey
-from client.test_repair_of_encrypted_fields import documented
 from trinamo.client import Converter, EpochSeconds, connect
 from trinamo.testing import cluster
 
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/past-losses.md"
 END = datetime(2033, 2, 1, 0, 0, 0, 250_000, tzinfo=UTC)
 Seconds = Annotated[datetime, EpochSeconds]
 
@@ -27,7 +30,8 @@ def decrypt(text):
 
 def repair(name):
     program = {"encrypt": encrypt, "decrypt": decrypt, "InvalidToken": WrongKey}
-    exec(documented(name), program)
+    [code] = re.findall(r"```python\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)
+    exec(code, program)
     return program[name]
 
 
@@ -45,10 +49,48 @@ async def test_the_plain_values_of_mappings_are_converted_once(autojump_clock, t
     await table.put({"id": "plain", "phone": "123", "expires": END})  # 0.13.0 ignored into=
     await table.put(user("healthy", "123", END))
     for _ in range(2):
-        await repair("repair_mappings")(table, secret)
+        await repair("repair_secrets")(table, secret)
+        await repair("repair_times")(table)
         assert [item["expires"] async for item in table.scan()] == [END.timestamp()] * 2
         for name in "plain", "healthy":
             assert await table.get({"id": name}, into=user) == user(name, "123", END)
+
+
+class User(pydantic.BaseModel):
+    id: str
+    phone: pydantic.SecretStr | None = None
+
+
+async def test_each_value_ends_up_encrypted_once(autojump_clock, table):
+    converter = Converter(
+        lambda secret: encrypt(secret.get_secret_value()),
+        lambda text: pydantic.SecretStr(decrypt(text)),
+        strict=True,  # so a read fails if the repair has stored a plain value
+    )
+    users = table.client.table("damaged", converters={pydantic.SecretStr: converter})
+
+    async def phones():
+        return {user.id: user.phone and user.phone.get_secret_value() async for user in users.scan(into=User)}
+
+    await users.put(User(id="none"))
+    # Each read of 0.9.0 returned the ciphertext, which the next put encrypted again.
+    read = "555"
+    for name in "once", "twice", "thrice":
+        await users.put(User(id=name, phone=read))
+        read = (await table.get({"id": name}))["phone"]
+    assert [name for name, phone in (await phones()).items() if phone == "555"] == ["once"]
+    healthy = await table.get({"id": "once"})
+
+    await repair("repair_secrets")(table, "phone")
+
+    assert await phones() == {"none": None, "once": "555", "twice": "555", "thrice": "555"}
+    assert await table.get({"id": "once"}) == healthy
+
+
+async def test_times_in_a_nested_dict_become_numbers(autojump_clock, table):
+    await table.put({"id": "a", "offers": [{"ends": END}, {"ends": None}, {}]})
+    await repair("repair_times")(table, "offers.ends")
+    assert (await table.get({"id": "a"}))["offers"] == [{"ends": END.timestamp()}, {"ends": None}, {}]
 
 
 async def test_scaled_times_are_restored(autojump_clock, table):

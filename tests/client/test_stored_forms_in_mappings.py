@@ -121,7 +121,7 @@ async def test_the_documented_repair_leaves_one_conversion(autojump_clock, table
             await table.put(item, of=cls)
             item = await table.get({"id": encrypt(item["id"]) if is_key else name})
     for _ in range(2):
-        await repair("repair_repeats")(table, path)
+        await repair("repair_secrets")(table, path)
         found = {each.id: each.value async for each in table.scan(into=cls)}
         assert found == dict.fromkeys("abc", {"pin": "1234"} if is_key else Card("1234"))
 
@@ -144,9 +144,8 @@ async def test_a_comparison_with_none_runs_no_factory_that_may_have_an_effect(au
     assert next(numbers) == 0
 
 
-@pytest.mark.parametrize("name", ["repair_mappings", "repair_repeats"])
-async def test_a_repair_reaches_into_lists_and_sets(autojump_clock, table, name):
-    damaged = "1234" if name == "repair_mappings" else encrypt(encrypt("1234"))
+@pytest.mark.parametrize("damaged", ["1234", encrypt(encrypt("1234"))], ids=["plain", "twice"])
+async def test_a_repair_reaches_into_lists_and_sets(autojump_clock, table, damaged):
     await table.put(KEY | {"cards": [{"pins": {damaged, encrypt("56")}, "bank": "b"}, None, {}]})
-    await repair(name)(table, "cards.pins")
+    await repair("repair_secrets")(table, "cards.pins")
     assert (await table.get(KEY))["cards"] == [{"pins": {"sealed:4321", "sealed:65"}, "bank": "b"}, None, {}]
