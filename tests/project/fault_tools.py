@@ -71,6 +71,9 @@ SIMULATED = {
 }
 """What each fault of `simulate` does, and what its number in a token means."""
 
+_IN_SIMULATE = {"pause": " (pauses a caller, not a node)"}
+"""For a fault of `simulate` that shares only its name with an injected one."""
+
 
 def effects() -> dict[str, str]:
     """Return one sentence for every fault, except those that only `simulate` has."""
@@ -87,7 +90,7 @@ def tools_with(fault: str) -> list[str]:
     has = {
         "injection": fault in _injected(),
         "npm": f'add("{fault}"' in (ROOT / "client/javascript/src/faults.ts").read_text(),
-        "`simulate`": fault in set(FaultKind),
+        "`simulate`" + _IN_SIMULATE.get(fault, ""): fault in set(FaultKind),
         f"`simulate` (within `{_PARTS.get(fault)}`)": fault in _PARTS,
         "chaos": names <= set(KINDS),
         "random faults": names <= set(RequestBehavior),

@@ -16,7 +16,7 @@ CELLS = {
     Destination.CLUSTER: "The cluster",
     Destination.OWN_ENDPOINT: "That endpoint",
     Destination.MOTO: "moto",
-    Destination.NOWHERE: "`EndpointConnectionError`",
+    Destination.NOWHERE: "`EndpointConnectionError`, or the cluster once an earlier test has used it",
 }
 
 
