@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.cli.common.child_environment import environment_of
 from trinamo.gateway.http.sigv4 import Secret
+from trinamo.server.launch.child_environment import environment_of
 
 PROFILES = """a line that only some parsers accept
 [work] # a comment

@@ -6,9 +6,9 @@ import pytest
 
 from templates.declaring import Project
 from templates.test_exports import IMPORT, STREAM, exporting
-from trinamo.cli.serve.handler_settings import _variables
 from trinamo.cli.serve.initial import read_init
 from trinamo.templates import Given
+from trinamo.templates.handlers.settings import _variables
 from trinamo.templates.initial_data import read_initial
 
 CONSUMER = """

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from trinamo.cli.common.child_environment import environment_of
 from trinamo.cli.run.environment import region_of, variables_of_tables
+from trinamo.server.launch.child_environment import environment_of
 from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
 

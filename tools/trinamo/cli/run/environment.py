@@ -7,10 +7,10 @@ such as a Lambda function. `tell` prints notes, and hides the values of the temp
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from trinamo.cli.common.child_environment import REGIONS
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.tables import InitialTable, no_echo_of, tell
+from trinamo.server.launch.child_environment import REGIONS
 
 if TYPE_CHECKING:
     from trinamo.templates.reading import Environment

@@ -2,11 +2,11 @@
 
 import attrs
 
-from trinamo.cli.common.child_environment import default_key
 from trinamo.gateway.http.keyring import Keyring, PrincipalSecret
 from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.permissions.principals import Principal, root_of
 from trinamo.server.config import Config
+from trinamo.server.launch.child_environment import default_key
 from trinamo.world import system_random
 
 

@@ -73,7 +73,7 @@ class NodeModule:
 
 @attrs.frozen(eq=False)
 class LocalHandler:
-    """A `function` such as `app.handler` that `program` runs in `folder`. Only the command line makes one."""
+    """A `function` such as `app.handler` that `program` runs in `folder`. Only the command line and pytest's settings make one."""
 
     name: str
     function: str
@@ -87,6 +87,8 @@ class LocalHandler:
     node_module: NodeModule | None = None  # None for a Python handler
     role: str | None = None  # see `Principal.function_role`
     own_key: str = ""  # with `--auth`, the key that has this role
+    variables: Mapping[str, str] = attrs.field(factory=dict, repr=False)
+    """Those of its template, which `environment` includes."""
 
     @property
     def function_name(self) -> str:

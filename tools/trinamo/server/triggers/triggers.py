@@ -108,7 +108,9 @@ class Triggers:
         self._handlers = handlers
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
-        self._permanent: set[str] = set()  # names of the triggers of the command line
+        self._permanent: set[str] = set()  # names of the triggers that outlast a reset
+        self._local: dict[tuple[LocalHandler, str | None, str | None], Function] = {}
+        """By handler, account and Region, so that the triggers of all tests share one process."""
         self._places: dict[Trigger, dict[str, str]] = {}
         """Also has the separate triggers. The values are the account, Region and handler, if a trigger has them."""
         self._callers: dict[Trigger, Caller] = {}
@@ -131,6 +133,7 @@ class Triggers:
         """Run the triggers of `specs` and those that are added later, until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
+            self._local.clear()  # their processes have ended with an earlier nursery
             for spec in specs:
                 name = spec.effective_name
                 self._context.checkpoints.declare(name, spec.mapping, spec.group, spec.unnumbered or name)
@@ -143,9 +146,27 @@ class Triggers:
         if spec.handler is None:
             return self.add(spec.table, spec.url, *settings)
         assert self._handlers is not None
-        function = self._handlers.function(spec.handler, spec.account, spec.region, nursery)
-        trigger = self.add(spec.table, spec.function_name, *settings, function=function)
+        if (key := (spec.handler, spec.account, spec.region)) not in self._local:
+            self._local[key] = self._handlers.function(*key, nursery)
+        trigger = self.add(spec.table, spec.function_name, *settings, function=self._local[key])
         self._places[trigger]["handler"] = printable(str(spec.handler))
+        return trigger
+
+    def add_for_test(self, spec: TriggerSpec, handler: Callable[..., Any] | None) -> Trigger:
+        """Start a trigger of a template for later writes. It outlasts resets until it is removed.
+
+        A `handler` runs in this process, in place of the spec's.
+        """
+        assert self._nursery is not None
+        spec = attrs.evolve(
+            spec, mapping=attrs.evolve(spec.mapping, starting_position=StartingPosition.LATEST)
+        )
+        self._context.checkpoints.forget_all(spec.effective_name)
+        if handler is None:
+            trigger = self._add_declared(spec, self._nursery)
+        else:
+            trigger = self.add(spec.table, handler, spec.mapping, None, spec.name, spec.region)
+        self._permanent.add(trigger.name)
         return trigger
 
     async def wait_positioned(self) -> None:
@@ -256,6 +277,8 @@ class Triggers:
     def remove(self, trigger: Trigger) -> None:
         """Stop a trigger. A new one with the same name continues where it stopped."""
         trigger.stop()
+        if trigger in self._all:
+            self._permanent.discard(trigger.name)
         self._all = [each for each in self._all if each is not trigger]
         self._places.pop(trigger, None)
         self._callers.pop(trigger, None)

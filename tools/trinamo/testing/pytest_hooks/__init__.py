@@ -42,5 +42,5 @@ to `workeroutput` in `pytest_sessionfinish`, and merge them in `pytest_testnoded
     trio_twins, unsupported                         explain the problems that other libraries cause
     failures                                        what a failure shows about its cause, for hints
 
-Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing`, `shared`, `side_effects` and `simulation`.
+Of its sibling packages it may import `callers`, `clusters`, `functions`, `patches`, `routing`, `shared`, `side_effects` and `simulation`.
 """

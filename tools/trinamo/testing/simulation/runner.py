@@ -6,7 +6,7 @@ The classes here are the defaults, for a script or unittest. The pytest plugin p
 import os
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles
     from trinamo.testing.shared.options import Options
+    from trinamo.testing.simulation.sim import TriggerDeclaration
 
 REPLAY_VARIABLE: Final = "TRINAMO_REPLAY"
 
@@ -77,6 +78,10 @@ class TestRunner:
     def declared(self) -> "Sequence[Options]":
         """Return the other declarations of tables. Earlier ones take precedence."""
         return ()
+
+    def triggers(self, parameters: Mapping[str, str], region: str) -> Mapping[str, "TriggerDeclaration"]:
+        """Return the triggers that each run begins with, by name. `parameters` are those of the templates."""
+        return {}
 
     def fixtures(self, test: Any) -> TestFixtures:
         return TestFixtures()

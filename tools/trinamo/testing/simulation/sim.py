@@ -80,6 +80,8 @@ class TriggerDeclaration(NamedTuple):
     mapping: "EventSourceMapping"
     on_failure: Callable[..., Any] | None
     region: str | None
+    is_of_settings: bool = False
+    """Whether every test gets it, even one that is about other tables."""
 
 
 class Simulation:
@@ -94,6 +96,8 @@ class Simulation:
         send: Callable[[str, bytes, str], Awaitable[tuple[int, bytes] | None]],
         add_trigger: Callable[[TriggerDeclaration], SimulatedTrigger] | None = None,
     ) -> None:
+        self.functions: dict[str, SimulatedTrigger] = {}
+        """The triggers of the setting `dynamodb_functions`, by names such as "orders-Totals"."""
         self._add_trigger = add_trigger
         self._run_callers = run_callers
         self._send = send

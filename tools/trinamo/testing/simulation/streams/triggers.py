@@ -111,6 +111,8 @@ class RunTriggers:
 
     def notices(self) -> Iterator[str]:
         for poller in self.pollers.values():
+            if poller.declared.is_of_settings:
+                continue
             if poller.is_busy:
                 yield f"the test has ended before {poller} caught up; only sim.together waits for it"
             elif not poller.trigger.calls:

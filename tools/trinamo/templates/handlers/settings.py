@@ -12,9 +12,9 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.cli.common.child_environment import environment_of
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
+from trinamo.server.launch.child_environment import environment_of
 from trinamo.server.launch.hints import SERVICE_IDS, endpoint_variable
 from trinamo.server.triggers.functions import LocalHandler
 from trinamo.templates.environments import names_and_arns
@@ -76,6 +76,7 @@ def with_settings(
         declared_name=setting("name", function.name),
         memory_mb=memory_mb,
         role=role,
+        variables=declared,
     )
 
 

@@ -1,4 +1,4 @@
-"""Finds the handlers that `--function` and `--trigger` name. Nothing else makes a `LocalHandler`."""
+"""Finds the handlers that `--function`, `--trigger` and pytest's settings name. Nothing else makes a `LocalHandler`."""
 
 import os
 import sys
@@ -9,12 +9,12 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.base.shell import command_line
-from trinamo.cli.common.child_environment import environment_of
-from trinamo.cli.serve.handler_settings import inherited_variables, with_settings
-from trinamo.cli.serve.node_handlers import SUFFIXES, find_module, find_named, node_for
-from trinamo.server.init.tables import InitialTable
+from trinamo.server.launch.child_environment import environment_of
 from trinamo.server.triggers.functions import LocalHandler, NodeModule
 from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, read_trigger
+from trinamo.templates.handlers.node import SUFFIXES, find_module, find_named, node_for
+from trinamo.templates.handlers.settings import inherited_variables, with_settings
+from trinamo.templates.initial_data import Initial
 from trinamo.templates.reading import DeclaredTrigger
 from trinamo.templates.survey import UNREADABLE, Code, cause_of
 
@@ -30,10 +30,10 @@ def read_trigger_flag(text: str) -> list[TriggerSpec]:
 
 
 def handler_of_function(
-    name: str, written: str | None, trigger: DeclaredTrigger, tables: Sequence[InitialTable], notes: list[str]
+    flag: str, name: str, written: str | None, trigger: DeclaredTrigger, initial: Initial, root: Path
 ) -> LocalHandler:
-    """Return the handler for `--function NAME` or `--function NAME=HANDLER`. Raises `ValueError`."""
-    flag = f"--function {name}"
+    """Return the handler for NAME or NAME=HANDLER. Raises `ValueError`, whose text begins with `flag`."""
+    tables, notes = initial.tables, initial.notes
     try:
         function = trigger.function()
     except UNREADABLE as error:
@@ -41,7 +41,7 @@ def handler_of_function(
     code = Code() if function is None else function.code
     if written is not None:
         folders = [] if code.directory is None or code.is_asset else [code.directory]
-        handler = _handler(flag, name, written, [*folders, Path()], None)
+        handler = _handler(flag, name, written, [*folders, root], None)
     elif code.directory is None or not os.path.isdir(code.directory) or not code.handler:
         raise ValueError(
             f"{flag}: the template names no local folder with its code; write {name}=FOLDER/MODULE.FUNCTION or {name}=URL"

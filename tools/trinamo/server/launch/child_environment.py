@@ -7,9 +7,9 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from trinamo.base.aws_variables import CREDENTIAL_SOURCES
-from trinamo.cli.common.child_profiles import profile_variables
 from trinamo.gateway.http.keyring import Keyring, account_in, initial_account
 from trinamo.gateway.http.sigv4 import Credentials
+from trinamo.server.launch.child_profiles import profile_variables
 
 KEY: Final = "test"
 REGIONS: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
