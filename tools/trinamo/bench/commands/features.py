@@ -1,4 +1,4 @@
-"""Benchmarks of features: indexes, streams, Regions, large tables, backups, copies and splits."""
+"""Benchmarks of features: indexes, streams, Regions, large tables, backups, copies, backfills and splits."""
 
 from pathlib import Path
 from typing import Final
@@ -7,6 +7,7 @@ import click
 from rich.console import Console
 
 from trinamo.bench import plots, report
+from trinamo.bench.benchmarks import backfill as backfill_benchmark
 from trinamo.bench.benchmarks import backups as backups_benchmark
 from trinamo.bench.benchmarks import copy as copy_benchmark
 from trinamo.bench.benchmarks import feed as feed_benchmark
@@ -139,6 +140,19 @@ def copy(items: int, as_json: bool) -> None:
         copy_benchmark.show(found, Console())
 
 
+@click.command(epilog=examples("trinamo bench backfill --items 10000"))
+@options.number("--items", large_benchmark.SMALL_ITEMS, 10**8, 100_000, "The number of items.")
+@options.as_json
+def backfill(items: int, as_json: bool) -> None:
+    """Measure a backfill of a tenth of the items and of all of them, and a boto3 loop for the tenth."""
+    with measuring() as progress:
+        found = backfill_benchmark.measure(items, progress)
+    if as_json:
+        click.echo(backfill_benchmark.as_json(found))
+    else:
+        backfill_benchmark.show(found, Console())
+
+
 @click.command(epilog=examples("trinamo bench forwarding --requests 1000"))
 @options.number("--requests", 1, 10**6, 10_000, "The number of requests of each operation.")
 @options.as_json
@@ -176,4 +190,4 @@ def hot(items: int, split_heat: int, connections: int, seconds: float, rounds_: 
         hot_benchmark.show(found, Console())
 
 
-COMMANDS: Final = (feed, regions, large, backups, copy, forwarding, hot)
+COMMANDS: Final = (feed, regions, large, backups, copy, backfill, forwarding, hot)
