@@ -124,3 +124,30 @@ async def test_a_write_in_doubt_cannot_reach_a_restored_table(autojump_clock):
         assert await replaced_by_restore(cluster, id_) == set(NAMES)
         await put(cluster, "one", "new")
         assert await replaced_by_restore(cluster, id_) == {"one"}
+
+
+@pytest.mark.slow
+async def test_a_restore_undoes_exactly_the_writes_before_one_moment(autojump_clock):
+    async def write_in_turns(written):
+        for number, name in enumerate(["two", "one", "three", "one"]):
+            await put(cluster, name, str(number))
+            written.append(str(number))
+
+    async with seeded() as (cluster, id_):
+        outcomes = set()
+        for turns in range(0, 500, 4):
+            await cluster.snapshots.restore(id_)
+            await put(cluster, "one", "old")
+            written = []
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(cluster.snapshots.restore, id_)
+                for _ in range(turns):
+                    autojump_clock.jump(0.002)  # it does not jump while this task is busy
+                    await trio.lowlevel.checkpoint()
+                await write_in_turns(written)
+            left = sorted(set().union(*(await contents(cluster)).values()) - {"seed"})
+            assert left == written[len(written) - len(left) :]
+            outcomes.add(len(left))
+            if len(left) == 4:  # the restore has ended before the first write
+                break
+        assert {0, 4} <= outcomes
