@@ -9,7 +9,7 @@ from rich.console import Console
 from bench.changes import soak_unless_changed
 from figures.tables import BENCHMARKS
 from trinamo.bench import report
-from trinamo.bench.benchmarks import suites
+from trinamo.bench.benchmarks import seeded, suites
 from trinamo.bench.cli import bench
 
 SUITE_THAT_CHECKS_PLUGINS = """
@@ -41,6 +41,19 @@ def test_further_tests_are_timed_for_each_number_of_tables(monkeypatch):
     assert "| Each further test with 2 tables |" in BENCHMARKS["testing"].render(found)
 
 
+@soak_unless_changed
+def test_the_reset_of_a_seeded_table_is_measured_beside_moto(monkeypatch):
+    monkeypatch.setattr(seeded, "SEEDS", 30)
+    monkeypatch.setattr(seeded, "TESTS", 1)
+    result = CliRunner().invoke(bench, ["testing", "--seeded", "--rounds", "1", "--json"])
+    assert result.exit_code == 0, result.output
+    found = json.loads(result.stdout)
+    times = found["cpu_ms"]
+    assert times["trinamo"].keys() - times["moto"].keys() == {"30 seeds and a trigger"}
+    assert all(milliseconds > 0 for each in times.values() for milliseconds in each.values())
+    assert "| 30 seeds and a stream |" in BENCHMARKS["seeded"].render(found)
+
+
 def test_further_tests_are_shown_with_their_ratio_to_moto():
     steps = suites.Steps(
         one_test_ms={"--trinamo": 3000, "moto": 2000},
@@ -55,7 +68,7 @@ def test_further_tests_are_shown_with_their_ratio_to_moto():
     assert "further test, tables: 5 150 300 0.50" in lines
 
 
-@pytest.mark.parametrize("flag", ["--unedited", "--large-project", "--only-suites"])
+@pytest.mark.parametrize("flag", ["--unedited", "--large-project", "--seeded", "--only-suites"])
 def test_steps_are_not_combined_with_another_part(flag):
     result = CliRunner().invoke(bench, ["testing", "--steps", flag])
     assert (result.exit_code, flag in result.stderr) == (2, True)

@@ -100,6 +100,15 @@ def _testing(result: Any) -> str:
     )
 
 
+def _seeded(result: Any) -> str:
+    own, moto = result["cpu_ms"]["trinamo"], result["cpu_ms"]["moto"]
+    rows = [
+        (_label(row), time, moto.get(row), time / moto[row] if row in moto else None)
+        for row, time in own.items()
+    ]
+    return _table(("CPU milliseconds of a test and its reset", "Trinamo", "moto", "Ratio"), rows)
+
+
 def _vitest(result: Any) -> str:
     rows = [
         (row["files"], row["trinamo_s"], row["peer_s"], row["trinamo_s"] / row["peer_s"]) for row in result
@@ -249,6 +258,7 @@ BENCHMARKS: Final = {
         _servers,
     ),
     "testing": Benchmark("testing --steps", _testing),
+    "seeded": Benchmark("testing --seeded --rounds 3", _seeded),
     "limit": Benchmark("limit", _limit),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "operations": Benchmark(
