@@ -210,6 +210,21 @@ def _large(result: Any) -> str:
     return _table(("Measure", "Result"), rows)
 
 
+def _backfill(result: Any) -> str:
+    names = {"boto3": "boto3 loop with 16 threads", "trinamo": "`Table.backfill`"}
+    rows = [
+        (
+            names[each["client"]],
+            f"{each['items']:,}",
+            f"{each['seconds']:.1f}",
+            f"{each['cpu_seconds'] / each['items'] * 1e6:,.0f}",
+            _megabytes(each["peak_memory_bytes"]),
+        )
+        for each in result
+    ]
+    return _table(("Program", "Items", "Seconds", "CPU µs per item", "Peak memory"), rows)
+
+
 def _suite_headline(result: Any) -> str:
     own, moto = (median(result["suite_ms"][system]) / 1000 for system in ("--trinamo", "moto"))
     return (
@@ -273,5 +288,6 @@ BENCHMARKS: Final = {
         _variants,
     ),
     "large": Benchmark("large --warm --seconds 1 --rounds 3", _large),
+    "backfill": Benchmark("backfill", _backfill),
 }
 """By the name in the page's marker. The most important ones are first."""
