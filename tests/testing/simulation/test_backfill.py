@@ -71,11 +71,15 @@ def beside_a_service(convert):
     return test
 
 
-@pytest.mark.parametrize("nodes", [1, pytest.param(3, marks=pytest.mark.soak)])
-def test_the_backfill_passes(nodes):
-    summary = passes(beside_a_service(backfill), nodes=nodes)
+def test_the_backfill_passes():
+    summary = passes(beside_a_service(backfill))
     for fault in "lost_answer", "throttle", "transaction_conflict", "kill", "hold":
         assert fault in summary.partition("faults tried: ")[2]
+
+
+def test_the_backfill_passes_while_leaders_fail():
+    summary = passes(beside_a_service(backfill), nodes=3, faults=["crash", "partition"], runs=40)
+    assert all(fault in summary.partition("faults tried: ")[2] for fault in ("crash", "partition"))
 
 
 def test_a_naive_loop_fails():
