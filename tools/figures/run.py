@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -22,6 +23,10 @@ ROOT: Final = Path(__file__).resolve().parents[2]
 PAGES: Final = (ROOT / "docs/reference/performance.md", ROOT / "README.md")
 SOURCE: Final = ("actors", "client", "runtime", "tools/trinamo", "requirements.lock")
 BLOCK: Final = re.compile(r"<!-- figures: (\S+) -->\n.*?<!-- end of figures -->", re.DOTALL)
+TABLE_CONDITIONS: Final = re.compile(
+    r"^(?:\*|<!-- )(.+)\.(?:\*| -->)(?=\n\n<!-- end of figures)", re.MULTILINE
+)
+PAGE_CONDITIONS: Final = re.compile(r"(?<=Unless a table names others, these are the conditions: ).*")
 
 
 def measured_commit(root: Path) -> str:
@@ -90,6 +95,17 @@ def filled(page: str, blocks: Mapping[str, str]) -> str:
     return BLOCK.sub(replace, page)
 
 
+def with_conditions_once(page: str) -> str:
+    """Show the conditions of most tables at the top. Those tables keep theirs in a comment, for a later run of only some."""
+    if not PAGE_CONDITIONS.search(page):
+        return page
+    [(common, _)] = Counter(TABLE_CONDITIONS.findall(page)).most_common(1)
+    page = PAGE_CONDITIONS.sub(lambda _: f"*{common}.*", page)
+    return TABLE_CONDITIONS.sub(
+        lambda old: f"<!-- {common}. -->" if old[1] == common else f"*{old[1]}.*", page
+    )
+
+
 def write(name: str, result: Any, setting: str) -> None:
     benchmark = BENCHMARKS[name]
     blocks = {name: f"`{benchmark.command}`\n\n{benchmark.render(result)}\n\n*{setting}.*"}
@@ -97,7 +113,8 @@ def write(name: str, result: Any, setting: str) -> None:
         marker, render = HEADLINES[name]
         blocks[marker] = render(result)
     for page in PAGES:
-        page.write_text(filled(page.read_text(encoding="utf-8"), blocks), encoding="utf-8")
+        text = filled(page.read_text(encoding="utf-8"), blocks)
+        page.write_text(with_conditions_once(text), encoding="utf-8")
 
 
 @click.command(epilog=f"The names are {', '.join(BENCHMARKS)}.")
