@@ -1,10 +1,11 @@
-"""A reader can paste the examples of each page of the guide into an empty folder.
+"""A reader can paste the examples of each page of the guide into an empty folder. Pages of the reference can have steps too.
 
 A comment above a block makes it a step. The steps of a page run in order, in one folder:
 
     <!-- file: NAME -->         saves the block, and `append to: NAME` extends that file
     <!-- prints: TEXT -->       runs the block in a shell; it must succeed, and print the text
     <!-- fails with: TEXT -->   likewise, but its status must be 1
+    <!-- refused with: TEXT --> likewise, but its status must be 2
     <!-- starts: server -->     starts the block's server, in place of an earlier one. The page then uses its address
     <!-- starts: service -->    starts the block's program, and waits for its first line. It must run until `trinamo restore`
 
@@ -18,6 +19,7 @@ import shutil
 import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
+from itertools import zip_longest
 from pathlib import Path
 
 import pytest
@@ -26,15 +28,16 @@ from own_settings import neutral_environment
 from project.test_docs import DOCS, SECONDS_MAX, guide
 from project.test_readme import BLOCK, DEFAULT_URL, READY, read_until
 
-STEP = re.compile(r"(?P<kind>file|append to|prints|fails with|starts): (?P<what>.+)")
+STEP = re.compile(r"(?P<kind>file|append to|prints|fails with|refused with|starts): (?P<what>.+)")
 TUTORIAL = DOCS / "start/tutorial.md"  # `test_docs.py` follows it
 PAGES = [page for page in guide() if page != TUTORIAL]
+STATUS = {"prints": 0, "fails with": 1, "refused with": 2}
 
 
 def steps_of(page):
     """Yield the kind, the subject, the code and the shown output of each step."""
     blocks = list(BLOCK.finditer(page.read_text(encoding="utf-8")))
-    for block, after in zip(blocks, [*blocks[1:], None], strict=True):
+    for block, after in zip_longest(blocks, blocks[1:]):
         if step := STEP.fullmatch(block["note"] or ""):
             has_output = after and after["language"] == "text" and not after["note"]
             yield step["kind"], step["what"], block["code"], after["code"] if has_output else ""
@@ -69,8 +72,12 @@ def programs():
         yield {"server": server, "service": service}
 
 
+def pages_with_steps():
+    return [page for page in sorted(DOCS.glob("*/*.md")) if page != TUTORIAL and any(steps_of(page))]
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("page", [page for page in PAGES if any(steps_of(page))], ids=name_of)
+@pytest.mark.parametrize("page", pages_with_steps(), ids=name_of)
 def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs):
     environment = neutral_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
@@ -105,7 +112,7 @@ def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs):
             timeout=SECONDS_MAX,
             check=False,
         )
-        assert ended.returncode == (kind == "fails with"), ended.stdout
+        assert ended.returncode == STATUS[kind], ended.stdout
         patterns = (re.escape(line).replace("…", ".*") for line in (what, *shown.splitlines()))
         assert [pattern for pattern in patterns if not re.search(pattern, ended.stdout)] == [], ended.stdout
         has_run = True
