@@ -304,3 +304,18 @@ async def test_seeds_are_synced_before_their_load_is_recorded(autojump_clock, di
         monkeypatch.setattr(ProjectFile, "write", note_write)
         await db.start(*SEEDED, killed_after=note_batch)
         assert syncs[1] > syncs[0]
+
+
+@pytest.mark.slow
+async def test_a_table_without_the_index_of_a_later_template_returns_to_the_earlier_one(directory):
+    write("first.json", template(**gsis(index("by-day", "day"))))
+    write("second.json", template(**gsis(index("by-day", "day"), index("by-due", "due"))))
+    async with directory(update_tables=True) as db:
+        await db.start("second.json")
+        assert "is not changed, because it belongs to second.json" in await db.start("first.json")
+        await db.UpdateTable(
+            TableName="tab", GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "by-due"}}]
+        )
+        while await db.indexes() != {"tab": ["by-day"]}:
+            await db.cluster.clock.sleep_until(db.cluster.clock.monotonic() + 0.02)
+        assert "now belongs to first.json" in await db.start("first.json")

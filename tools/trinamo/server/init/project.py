@@ -131,7 +131,10 @@ class ProjectLoad:
         if address not in self._stored:
             return await self._create(loader, table)
         if origin.file != recorded.origin.file:
-            if origin.competes_with(recorded.origin):
+            # A restore or a client may have removed the indexes that only the recorded file declares.
+            if origin.competes_with(recorded.origin) and not origin.shape.extends(
+                Shape.of(await self._describe(address))
+            ):
                 return Outcome.of_existing(
                     table,
                     f"and is not changed, because it belongs to {recorded.origin}: rename the table in "
