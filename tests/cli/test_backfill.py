@@ -70,6 +70,8 @@ def test_a_number_in_quotes_does_not_widen_the_filter():
         (["trades", "SET a = 1 REMOVE a", "--filter", "qty = 2"], 2, "paths overlap"),
         (["trades", "SET a = 1e999", "--filter", "qty = 2"], 2, "overflow"),
         (["trades", "SET qty = qty * 100", "--filter", "qty = 2"], 2, "can only add and subtract"),
+        (["trades", "SET a = :v", "--filter", "qty = 2"], 2, "write the value itself"),
+        (["trades", "SET a = 1", "--filter", "#s = 2"], 2, "write the name itself"),
         (["trades", "SET a = 1", "--filter", "qty ="], 2, "filter is invalid"),
         (["trades", "SET a = 1", "--filter", ""], 2, "filter is invalid"),
         (["trades", "SET a = 1", "--filter", "qty = 1e999"], 2, "filter is invalid"),
