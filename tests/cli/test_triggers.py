@@ -11,6 +11,8 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
+from cli.calls import error_of
+from cli.test_terminal import shown
 from dynamodb.support import clients
 from dynamodb.support.calls import item
 from dynamodb.support.server import serving, wait_until
@@ -208,3 +210,21 @@ def test_an_invalid_file_of_triggers_is_an_error(tmp_path: Path, tree: Any, line
     result = CliRunner().invoke(trinamo, ["dev", "--trigger", str(file)])
     assert result.exit_code == 2
     assert line in result.output
+
+
+@pytest.mark.slow
+def test_a_trigger_without_a_stream_is_not_shown_as_running() -> None:
+    with listening() as endpoint, serving("--trigger", f"orders={endpoint.url}") as running:
+
+        def is_shown(state: str) -> bool:
+            return shown("triggers", "--endpoint", running.url).endswith(state)
+
+        db = clients.connect(running.url)
+        clients.create_table(db, "orders", sort_type="N")
+        wait_until(lambda: is_shown("no stream"), "it lacks a stream", WAIT_S)
+        db.update_table(TableName="orders", **specification("NEW_IMAGE"))
+        wait_until(lambda: is_shown("running"), "it reads the stream", WAIT_S)
+
+
+def test_a_skip_without_a_record_says_where_to_find_it() -> None:
+    assert "`trinamo triggers` shows" in error_of("triggers", "skip", "orders", status=2)

@@ -42,7 +42,9 @@ def triggers(context: click.Context, as_json: bool, url: str, token: str | None)
 
 
 def _state(trigger: Mapping[str, Any]) -> str:
-    return "disabled" if not trigger["enabled"] else "blocked" if trigger.get("blocked") else "running"
+    if not trigger["enabled"]:
+        return "disabled"
+    return "blocked" if trigger.get("blocked") else "no stream" if trigger.get("lacks_stream") else "running"
 
 
 def _explain(name: str, account: str | None, blocked: Sequence[Mapping[str, Any]]) -> None:
@@ -96,15 +98,19 @@ def bisect(trigger: str, account: str | None, as_json: bool, url: str, token: st
 
 @triggers.command(epilog=examples("trinamo triggers skip orders-Totals 7de3041dd709b024af6f29e4fa13d34c"))
 @click.argument("trigger")
-@click.argument("event_id")
+@click.argument("event_id", required=False, metavar="EVENT_ID")
 @_account_option
 @cluster_options
-def skip(trigger: str, event_id: str, account: str | None, url: str, token: str | None) -> None:
+def skip(trigger: str, event_id: str | None, account: str | None, url: str, token: str | None) -> None:
     """Skip the record that blocks TRIGGER, and print it as JSON.
 
     The function gets the record once more, alone. If that call fails, the record is discarded, and the trigger's on-failure
     destination is told. No other record is skipped.
     """
+    if event_id is None:
+        raise click.UsageError(
+            "a skip needs the record's EVENT_ID: `trinamo triggers` shows it, or the command that finds it"
+        )
     answer = _request("skip", url, token, trigger=trigger, record=event_id, account=account)
     print_json(answer["skipped"])
     told = ", and told the on-failure destination" if answer["on_failure"] else ""

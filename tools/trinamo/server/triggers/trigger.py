@@ -112,6 +112,7 @@ class Trigger:
         self._idle_since = -1  # the last generation in which there was no stream or shard left to begin
         self._readers: dict[str, ShardReader] = {}
         self._stream: _Stream | None = None
+        self._lacks_stream = False
         self._open_shards = 0  # the readers that have not reached the end of their shard
 
     def __repr__(self) -> str:
@@ -141,6 +142,7 @@ class Trigger:
             **counts,
             "last_error": self._invoker.last_error,
             "blocked": self._invoker.blockages.show(),
+            "lacks_stream": self._lacks_stream,
             "enabled": self.mapping.enabled,
             "ignored": list(self.mapping.ignored),
         }
@@ -350,6 +352,7 @@ class Trigger:
         while True:
             stream_arn = await self._find_stream()
             if stream_arn is not None:
+                self._lacks_stream = False
                 await self._read_stream(stream_arn)
             else:
                 if not self._skips:
@@ -382,6 +385,7 @@ class Trigger:
                 self._failures.record(error)
             return None
         self._failures.count = 0
+        self._lacks_stream = True
         self._record_idle(generation)
         return None
 
