@@ -2,6 +2,7 @@
 
 import dataclasses
 import itertools
+import operator
 from decimal import Decimal
 
 import pydantic
@@ -90,6 +91,7 @@ async def test_each_item_is_changed_once_although_responses_are_lost(stage: Stag
     first = await table.backfill(to_cents, filter=PENDING)
     second = await table.backfill(to_cents, filter=PENDING)
     assert (first.scanned, first.changed, second.scanned, second.changed) == (8, 8, 8, 0)
+    assert first.write_units == 8
     assert await prices(table) == {f"i{n}": 100 * (n + 1) for n in range(8)}
     assert (await table.get({"id": "i0"})).keys() == {"id", "price", "unit", "blob", "tags"}
 
@@ -181,8 +183,12 @@ async def test_an_attribute_that_a_listing_function_has_missed_is_reported_if_it
     if added == "note":
         assert (await run).changed == 1
     else:
-        with pytest.raises(BackfillIncomplete, match="changed without regard to a new value of discount"):
+        with pytest.raises(
+            BackfillIncomplete, match="changed without regard to a new value of discount"
+        ) as raised:
             await run
+        assert str(raised.value).startswith("1 of 1 items changed, 1 of them to check (")
+        assert (raised.value.result.failed, raised.value.result.doubtful) == (0, 1)
 
 
 async def test_a_function_can_change_a_list_in_place(autojump_clock, table):
@@ -194,6 +200,30 @@ async def test_a_function_can_change_a_list_in_place(autojump_clock, table):
 
     await table.backfill(append, filter=Attr("log").size() == 1)
     assert (await table.get({"id": "i0"}))["log"] == ["a", "b"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda item: operator.setitem(item, "price", 100),
+        lambda item: operator.delitem(item, "price"),
+        lambda item: setattr(item, "price", 100),
+        lambda item: item.update(price=100),
+        lambda item: item.pop("price"),
+        lambda item: operator.setitem(item["sizes"], "a", 100),
+        lambda item: item["sizes"]["all"].append(2),
+    ],
+)
+async def test_a_function_that_only_changes_its_argument_is_refused(autojump_clock, table, change):
+    await fill(table, 2, sizes={"a": 1, "all": [1]})
+    with pytest.raises(ValueError, match=r"changes its argument.*return changes.*Nothing was written$"):
+        await table.backfill(change)
+
+
+async def test_an_item_has_no_fields(autojump_clock, table):
+    await fill(table, 1)
+    [failure] = (await table.backfill(lambda item: item.price, dry_run=True)).failures
+    assert failure.error == "AttributeError: an item is a read-only mapping, and has no .price"
 
 
 async def unawaited(item): ...
@@ -301,13 +331,15 @@ async def test_the_rate_is_kept_and_progress_is_reported(autojump_clock, table):
 
 
 @pytest.mark.slow
-async def test_a_throttled_backfill_slows_down_and_goes_on(autojump_clock, cluster, table):
+async def test_a_throttled_backfill_slows_down_and_goes_on(autojump_clock, cluster, table, caplog):
     await fill(table, 60)
     fault = cluster.faults.throttle(operation="UpdateItem", seconds=60)
     cluster.faults.throttle(operation="Scan", count=15)
     counted = overtaken(table, None, times=0)
     assert (await counted.backfill(to_cents, filter=PENDING)).changed == 60
     assert 30 < counted.client._transport.updates - 60 < 200, fault
+    [line] = [each.message for each in caplog.records if each.name == "trinamo.client"]
+    assert line.startswith("the backfill of prices is throttled")
 
 
 # -- entities
@@ -372,6 +404,24 @@ async def test_an_entity_s_changes_keep_its_keys_and_raise_its_version(autojump_
     assert [(await tasks.backfill(scale)).changed for _ in range(2)] == [1, 0]
     assert await tasks.get(name="a") == Task("a", "ann", Decimal(150), scaled=True, version=2)
     assert await tasks.verify()
+
+
+async def test_a_function_that_only_changes_its_object_is_refused(autojump_clock, table):
+    tasks = tasks_of(table)
+    await tasks.create(Task("a", "ann"))
+
+    def scale(task):
+        task.points *= 100
+
+    with pytest.raises(ValueError, match=r"changes its argument.*return changes.*Nothing was written$"):
+        await tasks.backfill(scale)
+
+
+async def test_a_wide_item_is_listed_if_a_writer_ignores_its_version(autojump_clock, table):
+    await table.put({"id": "TASK#a", "name": "a", "owner": "ann"} | {f"other {n}": n for n in range(400)})
+    busy = overtaken(table, lambda: table.update({"id": "TASK#a"}, Set("owner", "bob")))
+    with pytest.raises(BackfillIncomplete, match=r"1 of 1 items changed, 1 of them to check(.|\n)*of owner"):
+        await tasks_of(busy, **BY_OWNER).backfill()
 
 
 async def test_a_field_that_only_a_removed_key_has_held_is_stored(autojump_clock, table):

@@ -1,7 +1,7 @@
 """Asks a function for the changes of an item, and applies them with the server's own evaluator. Pure."""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, NoReturn, Protocol
 
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.plain import from_attribute
@@ -9,6 +9,10 @@ from trinamo.client.expressions import UpdateAction
 from trinamo.expressions import ExpressionError, Update, compile_update
 from trinamo.model.values.items import Item
 from trinamo.model.values.validation import read_attributes
+
+IN_PLACE: Final = (
+    'the function changes its argument, which is not stored: return changes instead, such as Set("qty", 1)'
+)
 
 
 class Refused(ValueError):
@@ -47,6 +51,8 @@ class TableEditor:
             return Wish([self._fixed], _attributes(self._fixed), False)
         watched = _WatchedItem(item)
         changes = listed(self._function(watched))
+        if not changes and watched.is_changed():
+            raise Refused(IN_PLACE)
         updates = [self._update(changes)] if changes else []
         return Wish(updates, watched.read.union(*map(_attributes, updates)), watched.has_listed)
 
@@ -100,6 +106,8 @@ def _attributes(update: Update) -> set[str]:
 class _WatchedItem(Mapping[str, Any]):
     """An item that records the attributes which are looked up. It is no dict, because C code would bypass that."""
 
+    __slots__ = ("_item", "_values", "has_listed", "read")
+
     def __init__(self, item: Item) -> None:
         self._item = item
         self._values: dict[str, Any] = {}  # a function may change a list, and then look it up again
@@ -112,6 +120,22 @@ class _WatchedItem(Mapping[str, Any]):
         if name not in self._values:
             self._values[name] = from_attribute(self._item[name])
         return self._values[name]
+
+    def is_changed(self) -> bool:
+        return any(value != from_attribute(self._item[name]) for name, value in self._values.items())
+
+    def _refuse(self, *_arguments: object, **_named: object) -> NoReturn:
+        raise Refused(IN_PLACE)
+
+    __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = update = _refuse
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if name not in self.__slots__:
+            self._refuse()
+        super().__setattr__(name, value)
+
+    def __getattr__(self, name: str) -> NoReturn:
+        raise AttributeError(f"an item is a read-only mapping, and has no .{name}")
 
     def __iter__(self) -> Iterator[str]:
         self.has_listed = True

@@ -103,6 +103,8 @@ class Planner:
         written = {name: new.get(name) for name in {**old, **new} if old.get(name) != new.get(name)}
         try:
             again = self._ask(new)
+        except Refused:
+            raise
         except Exception:  # noqa: BLE001 - as for `item["old"]` after a rename
             again = wish
         if again.changes or not written:

@@ -2,6 +2,7 @@
 
 import functools
 import inspect
+import logging
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, Final
 
@@ -13,7 +14,7 @@ from trinamo.client.backfill.edits import Editor, Refused
 from trinamo.client.backfill.plans import Plan, Planner
 from trinamo.client.backfill.report import Backfill, BackfillIncomplete, BackfillItem
 from trinamo.client.calls.caller import Caller, with_retries
-from trinamo.client.calls.pace import Backoff, Pace
+from trinamo.client.calls.pace import STALL_S, THROTTLED_MAX_S, Backoff, Pace
 from trinamo.client.codec.plain import from_item
 from trinamo.client.environment import Rng
 from trinamo.client.errors import (
@@ -64,7 +65,7 @@ async def backfill(
         result = await _Run(client, scan, table, Planner(table, editor(table.key), scan), options).run()
     except Refused as refused:
         raise ValueError(f"{refused}. Nothing was written") from None
-    if result.failed and not options.dry_run:
+    if result.failures and not options.dry_run:
         incomplete = BackfillIncomplete(result)
         name_tables(incomplete, [scan["TableName"]])
         raise incomplete
@@ -87,7 +88,9 @@ class _Run:
         self._planner = planner
         self._options = options
         self._read_pace, self._write_pace = Pace(environment, options.rate), Pace(environment, options.rate)
-        self._read_backoff, self._write_backoff = Backoff(environment), Backoff(environment)
+        self._read_backoff = Backoff(environment, self._tell_of_stall)
+        self._write_backoff = Backoff(environment, self._tell_of_stall)
+        self._has_told_of_stall = False
         self._result = Backfill(options.dry_run)
         self._has_written = False
 
@@ -163,12 +166,13 @@ class _Run:
             failed = self._result.failed
             if item is None or (again := self._plan(item)) is None:
                 if in_doubt is not None and item is not None and failed == self._result.failed:
+                    self._result.write_units += self._table.write_units(in_doubt.old, in_doubt.new)
                     self._count(in_doubt)
                 return None
             plan = again
 
     def _check_unseen(self, plan: Plan, replaced: Item) -> None:
-        """Count an update, unless it has missed a write that its condition could not cover."""
+        """Count an update, and list it if it has missed a write that its condition could not cover."""
         if replaced != plan.old:
             try:
                 right = self._planner.plan(replaced)
@@ -181,8 +185,9 @@ class _Run:
                 reason = (
                     f"it was changed without regard to a new value of {', '.join(missed)}: check this item"
                 )
-                return self._fail(plan.key, reason)
-        return self._count(plan)
+                self._result.doubtful += 1
+                self._list(plan.key, reason)
+        self._count(plan)
 
     async def _read(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
         response, units = await self._send(self._read_backoff, operation, request)
@@ -203,6 +208,17 @@ class _Run:
         response = await backoff.send(functools.partial(self._client.call, operation, request))
         return response, response.get("ConsumedCapacity", {}).get("CapacityUnits", 0.0)
 
+    def _tell_of_stall(self) -> None:
+        if not self._has_told_of_stall:
+            self._has_told_of_stall = True
+            logging.getLogger("trinamo.client").warning(
+                "the backfill of %s is throttled, and has made no progress for %.0f seconds;"
+                " it keeps trying for up to %.0f minutes",
+                self._scan["TableName"],
+                STALL_S,
+                THROTTLED_MAX_S / 60,
+            )
+
     def _count(self, plan: Plan) -> None:
         self._result.changed += 1
         if len(self._result.examples) < EXAMPLES_MAX:
@@ -210,6 +226,9 @@ class _Run:
 
     def _fail(self, item: Item, reason: str) -> None:
         self._result.failed += 1
+        self._list(item, reason)
+
+    def _list(self, item: Item, reason: str) -> None:
         if len(self._result.failures) < FAILURES_MAX:
             self._result.failures += (BackfillItem(from_item(self._table.key_of(item)), error=reason),)
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from trinamo.client.backfill.edits import Refused, Wish, compiled, listed
+from trinamo.client.backfill.edits import IN_PLACE, Refused, Wish, compiled, listed
 from trinamo.client.calls.checked_updates import checked_update
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, from_attribute
@@ -39,7 +39,11 @@ class EntityEditor:
         if self._changes is None:
             changes = list(self._index_keys(item))
         elif callable(self._changes):
-            changes = listed(self._changes(self._layout.load(item)))
+            obj = self._layout.load(item)
+            before = self._stored(obj)
+            changes = listed(self._changes(obj))
+            if not changes and self._stored(obj) != before:
+                raise Refused(IN_PLACE)
         else:
             changes = self._changes
         # The class's own code may read any attribute.
@@ -54,6 +58,13 @@ class EntityEditor:
         new = self._applied(filled, changes)
         keeps_keys = all(new.get(name) == item[name] for name in layout.templates if name in item)
         return self._applied(item, changes) if keeps_keys and len(filled) > len(item) else new
+
+    def _stored(self, obj: Any) -> Item | None:
+        """Return what a put would write, or None if it would fail."""
+        try:
+            return read_attributes(self._layout.item(obj)).tree
+        except (ValueError, TypeError):
+            return None
 
     def _applied(self, item: Item, changes: Sequence[Any]) -> Item:
         new = item if self._changes is None else self._updated(item, changes)
