@@ -78,7 +78,7 @@ def pages_with_steps():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", pages_with_steps(), ids=name_of)
-def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs):
+def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs, capfd):
     environment = neutral_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
     if "(../recipes/transact.py)" in page.read_text(encoding="utf-8"):
@@ -117,3 +117,4 @@ def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs):
         assert [pattern for pattern in patterns if not re.search(pattern, ended.stdout)] == [], ended.stdout
         has_run = True
     assert has_run, "no command follows the last file"
+    assert "is not changed, because" not in capfd.readouterr().err, "a server has refused its template"
