@@ -12,6 +12,7 @@ const BUSY = new Set([
   "RequestLimitExceeded",
 ]);
 const NO_RESPONSE = /^(TimeoutError|ECONNRESET|ECONNREFUSED|EPIPE|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EAI_AGAIN)$/;
+const TOKEN_SECONDS = 300; // DynamoDB forgets a token after 600 seconds, and the SDK's own retries need the rest
 
 /** `failed` has the index of each action whose condition failed. */
 export class Rejected extends Error {
@@ -38,10 +39,12 @@ export async function* attempts(seconds = 20) {
 
 /**
  * Apply all actions once, through a DynamoDBDocumentClient. If a condition is false, apply none, and throw `Rejected`.
- * After `seconds`, throw the last error. The actions may then have been applied.
+ * After `seconds`, or at most `TOKEN_SECONDS`, throw the last error. The actions may then have been applied.
+ * In a Lambda function, pass fewer `seconds` than its timeout.
  */
 export async function transact(client, actions, seconds = 20) {
   const token = randomUUID(); // it makes another attempt safe after an unknown outcome
+  const tokenEnds = Date.now() + 1000 * TOKEN_SECONDS;
   for await (const isLast of attempts(seconds)) {
     try {
       await client.send(new TransactWriteCommand({ TransactItems: actions, ClientRequestToken: token }));
@@ -53,7 +56,7 @@ export async function transact(client, actions, seconds = 20) {
       const failed = codes.flatMap((code, at) => (code === "ConditionalCheckFailed" ? [at] : []));
       // A busy item's condition was not checked, so only a later attempt shows all that fail.
       if (failed.length > 0 && !mayPass) throw new Rejected(failed, error);
-      if (isLast || !mayPass || codes.includes("ValidationError")) throw error;
+      if (isLast || Date.now() > tokenEnds || !mayPass || codes.includes("ValidationError")) throw error;
     }
   }
 }

@@ -44,6 +44,17 @@ test("gives up for an invalid request, and at its deadline", async () => {
   await assert.rejects(transact(db, [{ Update: add }], 0), { name: "TransactionCanceledException" });
 });
 
+test("begins no attempt that could outlast its token", async (context) => {
+  const slow = DynamoDBDocument.from(new DynamoDB({ maxAttempts: 1 }));
+  const began = Date.now();
+  let sent = 0;
+  context.mock.method(Date, "now", () => began + sent * 200_000);
+  slow.middlewareStack.add((next) => (request) => next(request).finally(() => sent++));
+  await faults.lostAnswer({ operation: "TransactWriteItems", count: 5 });
+  await assert.rejects(transact(slow, [{ Update: add }], 3600), { name: "InternalServerError" });
+  assert.equal(sent, 2);
+});
+
 test("a plain write outlasts a conflict", async () => {
   await faults.transactionConflict({ operation: "UpdateItem", count: 2 });
   await assert.rejects(db.update(add), { name: "TransactionConflictException" });
@@ -57,4 +68,4 @@ def test_the_helper_retries_what_is_safe_and_names_the_failed_condition(workspac
     project = Project(workspace, PROJECT.with_name("native"))
     shutil.copy(ROOT / "docs/recipes/transact.mjs", project.folder)
     (project.folder / "test/transact.js").write_text(TESTS)
-    assert "pass 7" in project.run("node", "--import=trinamo/register", "--test", "test/transact.js")
+    assert "pass 8" in project.run("node", "--import=trinamo/register", "--test", "test/transact.js")
