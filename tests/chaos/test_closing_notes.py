@@ -62,5 +62,5 @@ def test_the_report_names_the_writers_of_such_items_under_any_key(tmp_path):
     for text in (" ".join(each.split()) for each in (result.output, finding.text)):
         assert "the same ClientRequestToken in each attempt" in text
         assert "such writes at app.py:15." in text
-        assert "docs/client/guide.md#from-boto3" in text
-        assert "docs/recipes" not in text
+        assert "trinamo.client retries conflicts itself" in text
+        assert "explain transact" not in text

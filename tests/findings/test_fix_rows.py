@@ -47,20 +47,20 @@ def race(path, fix, number=1, **more):
 def test_a_report_ends_once_with_the_price_of_transactions_and_the_helper():
     writers = (Location("app.py", 40), Location("app.py", 9))
     text = ending(*(race("app.py", fixes.NUMBER, number, plain_writers=writers) for number in (1, 2)))
-    assert text.count("TransactionConflictException") == text.count("docs/recipes/") == 1
+    assert text.count("TransactionConflictException") == text.count("explain transact") == 1
     assert "such writes at app.py:9, app.py:40." in text
-    assert text.endswith("docs/recipes/transact.py.")
-    assert ending(race("app.ts", fixes.NUMBER)).endswith("docs/recipes/transact.mjs.")
+    assert text.endswith("`trinamo explain transact.py > transact.py`.")
+    assert ending(race("app.ts", fixes.NUMBER)).endswith("`npx trinamo explain transact.mjs > transact.mjs`.")
 
 
 def test_a_report_without_a_transaction_says_nothing_of_conflicts():
     assert "onflict" not in ending(race("app.py", fixes.CHECK))
 
 
-def test_users_of_our_client_get_its_guide_instead_of_the_helper():
+def test_users_of_our_client_get_its_features_instead_of_the_helper():
     text = ending(race("app.py", fixes.OPTIMISTIC_LOCK, is_own_client=True))
-    assert "docs/recipes" not in text
-    assert text.endswith("docs/client/guide.md#from-boto3.")
+    assert "explain transact" not in text
+    assert text.endswith("do most of a fix for you.")
 
 
 def test_a_short_report_has_the_fix_of_a_further_kind():

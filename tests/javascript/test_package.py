@@ -65,6 +65,14 @@ def test_a_report_names_the_line_in_typescript(project):
     assert "src/search.ts:6" in project.run("trinamo", "run", "--advice", "--", "vitest", "run", "search")
 
 
+@pytest.mark.slow
+@needs("node")
+def test_the_command_prints_the_helper_in_javascript(project):
+    helper = (ROOT / "docs/recipes/transact.mjs").read_text()
+    assert project.run("node", str(project.programs / "trinamo"), "explain", "transact") == helper
+    assert (project.programs.parent / "trinamo/dist/python/tools/trinamo/cli/explain/topics.toml").is_file()
+
+
 def test_the_page_shows_the_files_of_the_example():
     shown = SHOWN.findall((ROOT / "docs/testing/javascript.md").read_text())
     assert shown

@@ -15,7 +15,7 @@ from unittest.mock import Mock
 
 import click
 
-from project import api_pages, fault_tools, variables
+from project import api_pages, fault_tools, topics, variables
 from project.api_pages import names
 from project.levels import LEVELS
 from project.public_surface import control_routes
@@ -304,6 +304,7 @@ def pages() -> dict[Path, str]:
         "reference/variables.md": environment,
     }
     texts = {DOCS / name: "\n\n".join([*write(), NOTICE]) + "\n" for name, write in writers.items()}
+    texts[topics.PATH] = topics.topics(texts[DOCS / "reference/rules.md"])
     for page in DOCS.glob("*/*.md"):
         text, blocks = BLOCK.subn(filled, page.read_text(encoding="utf-8"))
         if blocks:

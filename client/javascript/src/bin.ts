@@ -18,8 +18,10 @@ function main(): void {
   if (!leadsBackHere) tellOfUnusedInit(settings);
   const found = findServer(settings);
   const [program, ...flags]: Command = found && !leadsBackHere ? found : [installServer()];
+  // Whoever asks the npm package for the helper wants it in JavaScript.
+  const words = ARGUMENTS === '["explain","transact"]' ? ["explain", "transact.mjs"] : process.argv.slice(2);
   const env = { ...process.env, TRINAMO_LAUNCHED: ARGUMENTS };
-  const server = spawn(program, [...flags, ...process.argv.slice(2)], { stdio: "inherit", env });
+  const server = spawn(program, [...flags, ...words], { stdio: "inherit", env });
   // A terminal sends Ctrl-C to the server too, and a second one would cut its cleanup short.
   process.on("SIGINT", () => isatty(0) || server.kill("SIGINT"));
   for (const signal of ["SIGTERM", "SIGHUP"] as const) process.on(signal, () => server.kill(signal));

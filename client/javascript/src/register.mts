@@ -25,7 +25,8 @@ if (library === "mocha" && isMainThread) {
   await adaptAva(folder);
 } else if (OTHER_RUNNERS.includes(library)) {
   throw new Error(
-    `trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library} (docs/testing/javascript.md)`,
+    `trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library}; ` +
+      "Vitest needs trinamo/vitest, Jest needs trinamo/jest, and other runners need `npx trinamo run -- COMMAND`",
   );
 } else if (/test-isolation[= ]none/.test(process.execArgv.join(" "))) {
   throw new Error("trinamo: node:test needs a process for each file, so remove --test-isolation=none");

@@ -1,12 +1,12 @@
 """What a report says once, after its findings: the price of the transactions that it advises, and where to find help."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from pathlib import PurePosixPath
 from typing import Final
 
 from trinamo.findings import fixes
 from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
+from trinamo.findings.pointers import explain_command, helper_file
 
 WRITERS_MAX: Final = 10
 
@@ -15,14 +15,12 @@ _PRICE: Final = (
     " TransactionConflictException, and must retry that."
 )
 _RETRIES: Final = (
-    "No AWS SDK retries a conflict. Retry conflicts and throttles with jittered backoff for 20 seconds, and a transaction's"
-    " unknown outcome with the same ClientRequestToken. To do so, copy Trinamo's helper"
+    "No AWS SDK retries a conflict. For a helper that retries conflicts, throttles and unknown outcomes, run"
 )
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
-    " db.transaction() do most of a fix for you: see docs/client/guide.md#from-boto3."
+    " db.transaction() do most of a fix for you."
 )
-_JAVASCRIPT: Final = frozenset({".js", ".mjs", ".cjs", ".jsx", ".ts", ".mts", ".cts", ".tsx"})
 
 
 def advises_a_transaction(fix: str) -> bool:
@@ -50,5 +48,5 @@ def _other_writers(findings: Iterable[Finding]) -> str:
 
 
 def _helper(finding: Finding) -> str:
-    is_javascript = any(PurePosixPath(line.path).suffix in _JAVASCRIPT for line in finding.lines[:1])
-    return f"docs/recipes/transact.{'mjs' if is_javascript else 'py'}"
+    name = helper_file(finding)
+    return f"`{explain_command(finding, name)} > {name}`"

@@ -247,7 +247,7 @@ def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int, as_
 
 
 @click.command(
-    epilog=examples("trinamo bench chaos docs/examples", "trinamo bench chaos . --rounds 1 -- -k orders")
+    epilog=examples("trinamo bench chaos my-project", "trinamo bench chaos . --rounds 1 -- -k orders")
 )
 @click.argument("folder", type=click.Path(path_type=Path, exists=True, file_okay=False))
 @click.argument("arguments", nargs=-1)

@@ -42,10 +42,10 @@ _SYNONYMS: Final = {
 _FEATURES: Final = {
     "chaos": (
         "To find bugs with your tests, run 'pytest --trinamo --dynamodb-chaos'"
-        " or 'trinamo run --chaos -- COMMAND' (docs/bugs/chaos.md)."
+        " or 'trinamo run --chaos -- COMMAND'."
     ),
     "demo": "To watch a sample application, run 'trinamo dev --demo'.",
-    "simulate": "To simulate concurrent callers, decorate a test with @trinamo.testing.simulate (docs/bugs/simulate.md).",
+    "simulate": "To simulate concurrent callers, decorate a test with @trinamo.testing.simulate.",
 }
 """Hints for features that are not commands. The commands with their names are only their benchmarks."""
 

@@ -25,7 +25,7 @@ from trinamo.chaos.records.runs import Request, Site
 from trinamo.chaos.site_names import name_of
 
 REMEDY: Final = (
-    "give each test a sandbox (docs/testing/run.md#java-and-go),"
+    "give each test the keys of a new sandbox (POST /_trinamo/sandboxes),"
     " or run one test at a time, as with `go test -p 1 -parallel 1`"
 )
 REASON: Final = "tests overlap, so their requests come in another order in each execution"

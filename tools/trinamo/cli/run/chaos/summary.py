@@ -18,7 +18,7 @@ from trinamo.server.layers.callers import HEADER
 
 MAY_BE_THE_TEST: Final = (
     f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."
-    f" If it is, send the test's requests with the header '{HEADER}: test-code=1' (docs/testing/sandboxes.md)"
+    f" If it is, send the test's requests with the header '{HEADER}: test-code=1'"
 )
 """Added to a finding without lines if no request of the run was marked as test code."""
 
@@ -46,7 +46,7 @@ def lines_of(
             yield from (f"    {name}" for name in names[:LISTED_MAX] if name)
     yield from coverage.lines()
     if executions > 1 and not all(each.has_sandbox for each in tests):
-        yield "  without sandboxes, an execution disturbs only one request (docs/testing/sandboxes.md)"
+        yield "  without sandboxes, an execution disturbs only one request"
     yield from _missing_lines(tests.values())
 
 
@@ -60,7 +60,7 @@ def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
     elif unknown:
         yield f"  without the header {HEADER}, chaos cannot tell test code from other code, and finds fewer bugs"
         if Path("package.json").is_file():
-            yield "  for Vitest, Jest, Mocha, AVA and node:test, the npm package trinamo adds sandboxes and the header (docs/testing/javascript.md)"
+            yield "  for Vitest, Jest, Mocha, AVA and node:test, the npm package trinamo adds sandboxes and the header"
 
 
 def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
