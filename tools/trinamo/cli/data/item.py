@@ -32,7 +32,7 @@ def _dynamodb_json(command: Command) -> Command:
     return click.option(
         "--dynamodb-json",
         is_flag=True,
-        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}, also for values in expressions.',
+        help='Use DynamoDB JSON, such as {"n": {"N": "1"}}, even for values in expressions.',
     )(command)
 
 

@@ -160,7 +160,7 @@ class Trigger:
             callback()
 
     async def wait_positioned(self) -> None:
-        """Return when the trigger is certain to read all later writes, also of a later stream, or if it is stopped.
+        """Return when the trigger is certain to read all later writes, even those of a later stream, or if it is stopped.
 
         If it cannot find the end of our own stream in time, it reads from the oldest record, so that no write is skipped.
         """

@@ -131,7 +131,7 @@ class Simulation:
         """Call `handler(event)` or `handler(event, context)` with the table's later stream records, as Lambda does.
 
         The handler is a caller with faults. After an error or a kill, it gets its batch again. The settings are those of a
-        cluster's `trigger`. Raises `BadMapping`, also if the table or its stream is missing.
+        cluster's `trigger`. Raises `BadMapping` for an invalid setting, or if the table or its stream is missing.
         """
         __tracebackhide__ = True
         from trinamo.triggers import Settings, mapping_of
