@@ -98,7 +98,7 @@ class Usage:
 
     @property
     def throttles(self) -> int:
-        """Reads and writes of items that were throttled, also within batches."""
+        """Reads and writes of items that were throttled, including those in batches."""
         return int(_total(self.report, "read_throttles", "write_throttles"))
 
     @property
