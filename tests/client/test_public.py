@@ -14,7 +14,7 @@ from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
-    Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
+    Add Attr Backfill BackfillIncomplete BackfillItem Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
     Entities Entity Environment
     EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OpenClient OutcomeUnknown Page PartialObject
     Policy Raw Remove ResourceInUse ResourceNotFound Results Schema Set Sparse Stream
@@ -23,7 +23,7 @@ PUBLIC = """
 """
 CLIENT = "call environment retries table tables transact_get transaction"
 TABLE = """
-    alter batch_delete batch_get batch_put client codec create delete describe drop entity exists floats get name put query scan stream update
+    alter backfill batch_delete batch_get batch_put client codec create delete describe drop entity exists floats get name put query scan stream update
     wait_until_active wait_until_gone
 """
 

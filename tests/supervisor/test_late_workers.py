@@ -392,4 +392,4 @@ async def test_an_index_worker_does_not_skip_changes_that_the_feed_no_longer_has
         context = cluster.nodes[0].supervisor.child(SplitWorkers).context
         worker = IndexWorker(context, WorkerKey(source.route.partition, table.indexes[0].index_id))
         with pytest.raises(StorageError, match="is gone, the index has applied it up to 0"):
-            worker._read(source, 0)
+            worker._read(source, 0, 10)
