@@ -323,6 +323,64 @@ def test_a_statement_reads_only_the_index_that_it_selects_from(cluster, table, s
     assert rules(cluster) == found
 
 
+def statement(table, text):
+    table.meta.client.execute_statement(Statement=f"UPDATE orders {text} AND pk = 'ann' AND sk = 1")
+
+
+def legacy(table, change, **expected):
+    table.update_item(Key=KEY, AttributeUpdates={"stock": change}, Expected={"stock": expected})
+
+
+TAKE_ONE = {"Action": "ADD", "Value": -1}
+
+
+@pytest.mark.parametrize(
+    ("write", "quote"),
+    [
+        (lambda table: legacy(table, TAKE_ONE, ComparisonOperator="GE", Value=1), "stock (AttributeUpdates)"),
+        (lambda table: legacy(table, TAKE_ONE, Value=5), None),
+        (lambda table: statement(table, "SET stock = stock - 1 WHERE stock >= 1"), "SET stock = stock - 1"),
+        (lambda table: statement(table, "SET stock = stock - 1 WHERE stock = 5"), None),
+    ],
+)
+def test_a_retry_is_judged_in_every_form_and_the_finding_quotes_that_form(cluster, table, write, quote):
+    table.put_item(Item=KEY | {"stock": 5})
+    write(table)
+    findings = control(cluster, "GET")["findings"]
+    assert [each["rule"] for each in findings] == (["applied-twice"] if quote else [])
+    assert all(quote in each["evidence"] for each in findings)
+
+
+@pytest.mark.parametrize(
+    ("write", "found"),
+    [
+        (lambda table: legacy(table, {"Value": 4}, Value=5), []),
+        (lambda table: statement(table, "SET stock = 4 WHERE stock = 5"), []),
+        (lambda table: statement(table, "SET stock = 4 WHERE sk IS NOT MISSING"), ["read-then-write"]),
+        (
+            lambda table: table.update_item(
+                Key=KEY, AttributeUpdates={"stock": {"Value": 4}}, Expected={"pk": {"Value": "ann"}}
+            ),
+            ["read-then-write"],
+        ),
+    ],
+)
+def test_a_condition_is_judged_in_every_form(cluster, table, write, found):
+    table.put_item(Item=KEY | {"stock": 5})
+    table.get_item(Key=KEY)
+    write(table)
+    assert rules(cluster) == found
+
+
+def test_a_statement_that_fails_in_its_batch_is_no_write(cluster, table):
+    text = "UPDATE orders SET stock = stock + 1 WHERE pk = 'ann' AND sk = 1"
+    table.meta.client.batch_execute_statement(Statements=[{"Statement": text}])
+    assert rules(cluster) == []
+    table.put_item(Item=KEY | {"stock": 5})
+    table.meta.client.batch_execute_statement(Statements=[{"Statement": text}])
+    assert rules(cluster) == ["applied-twice"]
+
+
 def test_findings_are_bounded_and_the_rest_is_counted(cluster, table, monkeypatch):
     monkeypatch.setattr("trinamo.advice.adviser.FINDINGS_MAX", 2)
     for name in "abc":

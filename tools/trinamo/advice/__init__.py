@@ -31,7 +31,6 @@ missing only after some seconds, or when the test ends.
     growth          the rule for items that grow without a bound
     reads           rules for reads that cost too much
     distribution    rules for hot keys and unread indexes
-    updates         what an update does to its item
 
 It may import `access`, `base`, `wire`, `model`, `expressions`, `findings` and `usage`.
 """

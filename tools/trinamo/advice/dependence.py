@@ -8,8 +8,8 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from trinamo.access.writes import Effect
 from trinamo.advice.exchanges import Tree
-from trinamo.advice.updates import Effect
 from trinamo.findings.senders import Sender
 
 TIMESTAMP_MIN: Final = 10**9  # seconds since 1970, in 2001

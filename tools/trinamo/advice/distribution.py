@@ -7,9 +7,9 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.accesses import Action
+from trinamo.access.writes import effects_of
 from trinamo.advice.exchanges import ItemAccess, SeenExchange, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule, money
-from trinamo.advice.updates import effects_of
 from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
@@ -81,7 +81,7 @@ def _written_attributes(access: ItemAccess) -> set[str]:
     if access.action is Action.UPDATE and access.table.schema.indexes:
         return {
             *access.attributes,
-            *(each.attribute for each in effects_of(access) if each.how != "removes from"),
+            *(each.attribute for each in effects_of(access.part) if each.how != "removes from"),
         }
     return set(access.attributes) if access.action is Action.PUT else set()
 

@@ -11,7 +11,6 @@ from trinamo.access.accesses import Access, Action, ApiCall, accesses
 from trinamo.access.batches import unprocessed_request
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
-from trinamo.expressions.syntax import Path
 from trinamo.findings.senders import Sender
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
@@ -38,12 +37,19 @@ class ItemName(NamedTuple):
 
 @attrs.frozen
 class ItemAccess:
-    """An `Access` to one item of a known table. `attributes` are the item of a put, and otherwise the key."""
+    """A `part` with expressions, for one item of a known table."""
 
-    action: Action
     table: TableFacts
-    members: Mapping[str, Any]
-    attributes: Mapping[str, Any]
+    part: Access
+
+    @property
+    def action(self) -> Action:
+        return self.part.action
+
+    @property
+    def attributes(self) -> Mapping[str, Any]:
+        """The item of a put, and otherwise the key."""
+        return self.part.attributes or {}
 
     @property
     def item_id(self) -> ItemName:
@@ -53,7 +59,7 @@ class ItemAccess:
 
     @property
     def is_conditional(self) -> bool:
-        return bool(self.members.get("ConditionExpression") or self.members.get("Expected"))
+        return bool(self.part.members.get("ConditionExpression"))
 
     @property
     def shown_key(self) -> str:
@@ -66,7 +72,10 @@ class ItemAccess:
 
 @attrs.frozen(slots=False)
 class SeenExchange:
-    """`began` and `ended` are monotonic seconds. `tables` has the facts by the names in the request."""
+    """`began` and `ended` are monotonic seconds. `tables` has the facts by the names in the request.
+
+    `request` is in the user's form, and `accesses` have expressions.
+    """
 
     operation: str
     request: Tree
@@ -93,8 +102,10 @@ class SeenExchange:
 
     @cached_property
     def items(self) -> list[ItemAccess]:
-        """The items that the request names by their keys. A statement has none."""
-        return self._items_of(self.accesses)
+        """The items that the request names by their keys, except in the statements of a batch that have failed."""
+        responses = self.answer.get("Responses", ()) if self.operation == "BatchExecuteStatement" else ()
+        failed = {position for position, each in enumerate(responses) if "Error" in each}
+        return self._items_of([part for part in self.accesses if part.position not in failed])
 
     @cached_property
     def writes(self) -> list[ItemAccess]:
@@ -102,7 +113,7 @@ class SeenExchange:
 
     @cached_property
     def returned(self) -> list[tuple[TableFacts, Tree]]:
-        """The items in the answer to a read. A statement has none."""
+        """The items in the answer to a read. A SELECT has none."""
         found = self.answer.get("Responses")
         if isinstance(found, dict):
             return [(self.tables[name], item) for name in self.tables for item in found.get(name, ())]
@@ -122,7 +133,7 @@ class SeenExchange:
 
     def _items_of(self, parts: Sequence[Access]) -> list[ItemAccess]:
         return [
-            ItemAccess(part.action, self.tables[part.name], part.members, part.attributes)
+            ItemAccess(self.tables[part.name], part)
             for part in parts
             if part.attributes is not None and part.name in self.tables
         ]
@@ -136,12 +147,6 @@ def item_id_of(table: TableFacts, item: Tree) -> ItemName | None:
         if item.keys() >= set(key)
         else None
     )
-
-
-def attribute_of(path: Path, members: Mapping[str, Any]) -> str:
-    """Return the top-level attribute of a path in an expression."""
-    name = str(path.elements[0])
-    return str((members.get("ExpressionAttributeNames") or {}).get(name, name))
 
 
 def text_of(value: Tree) -> str:

@@ -4,9 +4,9 @@ from collections.abc import Hashable
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
+from trinamo.access.writes import item_after
 from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, as_json, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
-from trinamo.advice.updates import item_after
 from trinamo.findings.senders import Sender
 from trinamo.findings.ttl_values import ttl_mistake
 
@@ -48,7 +48,9 @@ class Expiry:
         if expired is None or expired.item != access.item_id:
             return
         self._expired.pop(exchange.sender.scope)
-        if access.action is Action.UPDATE and access.table.expiry not in (item_after(access, None) or ()):
+        if access.action is Action.UPDATE and access.table.expiry not in (
+            item_after(access.part, None) or ()
+        ):
             evidence = f"{expired.evidence}, and {exchange.operation} then changed it without renewing it"
             self._report(Finding(Rule.EXPIRED_ITEM, access.table.address, "", expired.sender, evidence))
 
@@ -56,7 +58,7 @@ class Expiry:
         name = access.table.expiry
         if name is None:
             return
-        value = (item_after(access, None) or {}).get(name) or {}
+        value = (item_after(access.part, None) or {}).get(name) or {}
         if (kind := ttl_mistake(value)) is None:
             return
         evidence = f"{name} of {access.shown_key} is {kind}: {shown(as_json(value).decode())}"

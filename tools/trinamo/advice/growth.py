@@ -6,9 +6,9 @@ It reports an item that `GROWTHS_MIN` writes have made larger. A test makes only
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, attribute_of
+from trinamo.access.writes import Effect, attribute_of, condition_nodes, effects_of
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange
 from trinamo.advice.findings import Finding, Recent, Report, Rule
-from trinamo.advice.updates import Effect, condition_nodes, effects_of
 from trinamo.expressions.syntax import FunctionCall, Path
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import item_size, value_size
@@ -37,7 +37,7 @@ class Growth:
             if access.action is Action.DELETE or exchange.sender.is_test_code:
                 self._streaks.pop(access.item_id)
                 continue
-            effects = effects_of(access) if access.action is Action.UPDATE else []
+            effects = effects_of(access.part) if access.action is Action.UPDATE else []
             self._count(exchange, access, effects)
 
     def _count(self, exchange: SeenExchange, access: ItemAccess, effects: list[Effect]) -> None:
@@ -75,8 +75,8 @@ class Growth:
 def _measured(access: ItemAccess) -> set[str]:
     """Return the attributes whose size the condition tests, also as `attribute_not_exists(list[99])`."""
     found = set()
-    for node in condition_nodes(access):
+    for node in condition_nodes(access.part):
         match node:
             case FunctionCall("size", (Path() as path,)) | FunctionCall(_, (Path((*_, int())) as path,)):
-                found.add(attribute_of(path, access.members))
+                found.add(attribute_of(path, access.part))
     return found

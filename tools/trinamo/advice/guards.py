@@ -8,9 +8,9 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
+from trinamo.access.writes import condition_nodes, effects_of, holds, item_after, named_attributes
 from trinamo.advice.dependence import TIMESTAMP_MIN, Read
 from trinamo.advice.exchanges import ItemAccess, ItemName, Tree
-from trinamo.advice.updates import condition_nodes, effects_of, holds, item_after, tested_attributes
 from trinamo.expressions import CONDITION
 from trinamo.expressions.syntax import Value
 
@@ -40,7 +40,7 @@ class Claim:
 
     @classmethod
     def of(cls, access: ItemAccess) -> "Claim":
-        return cls(access.item_id, tested_attributes(access) - set(access.table.schema.key))
+        return cls(access.item_id, named_attributes(access.part, CONDITION) - set(access.table.schema.key))
 
     def see_write(self, access: ItemAccess) -> None:
         """Take a later write to the item. It is a release if the next caller could then pass the condition."""
@@ -49,7 +49,7 @@ class Claim:
         elif access.action is Action.PUT:
             self.is_released |= bool(self.tested)
         else:
-            self.is_released |= any(each.attribute in self.tested for each in effects_of(access))
+            self.is_released |= any(each.attribute in self.tested for each in effects_of(access.part))
 
     def is_for(self, access: ItemAccess) -> bool:
         """Whether every caller that writes this item would make the same claim, as with `job#7#busy` for `job#7`."""
@@ -81,25 +81,25 @@ def generated_parts(key: str) -> list[str]:
 
 
 def _stops_second_caller(access: ItemAccess, read: Read | None) -> bool:
-    if access.members.get("Expected"):
-        return True
-    if not access.members.get(CONDITION):
+    if not access.is_conditional:
         return False
-    tested = tested_attributes(access)
+    tested = named_attributes(access.part, CONDITION)
     if access.action is Action.UPDATE:
-        if not tested.isdisjoint(each.attribute for each in effects_of(access)):
+        if not tested.isdisjoint(each.attribute for each in effects_of(access.part)):
             return True  # a version, a state, or a counter with a bound
         if not tested <= set(access.table.schema.key):  # what it does not change holds again
             return False
-    return not holds(access.members, CONDITION, item_after(access, None if read is None else read.item))
+    return not holds(
+        access.part.members, CONDITION, item_after(access.part, None if read is None else read.item)
+    )
 
 
 def _expires(access: ItemAccess) -> bool:
     """Whether the item gets a TTL, or the condition compares a time."""
-    if access.table.expiry in (item_after(access, None) or ()):
+    if access.table.expiry in (item_after(access.part, None) or ()):
         return True
-    values = access.members.get("ExpressionAttributeValues") or {}
-    compared = (values[each.placeholder] for each in condition_nodes(access) if isinstance(each, Value))
+    values = access.part.members.get("ExpressionAttributeValues") or {}
+    compared = (values[each.placeholder] for each in condition_nodes(access.part) if isinstance(each, Value))
     return any(map(_is_time, compared))
 
 

@@ -17,12 +17,12 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
+from trinamo.access.writes import effects_of, holds, item_after
 from trinamo.advice.dependence import Dependence, Read, dependence_of
 from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, Tree, item_id_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.guards import Claim, Guard, generated_parts, guard_of, words_of
 from trinamo.advice.interleavings import Sent, lagging_index, lost_update, outdated_check
-from trinamo.advice.updates import effects_of, holds, item_after
 from trinamo.expressions import FILTER, KEY_CONDITION
 from trinamo.findings.senders import Sender
 
@@ -169,7 +169,7 @@ def _lost_update(exchange: SeenExchange, access: ItemAccess, read: Read) -> Find
         subject = "no item" if read.item is None else "the item"
         what = f"found {subject} with {access.shown_key}, and {exchange.operation} then put it"
     else:
-        effects = effects_of(access) if access.action is Action.UPDATE else []
+        effects = effects_of(access.part) if access.action is Action.UPDATE else []
         effect = next((each for each in effects if dependence_of(each, read) is not Dependence.NONE), None)
         if effect is None:
             return None
@@ -191,7 +191,7 @@ def _enters(checked: _Range, access: ItemAccess, before: Tree | None) -> bool:
     """Whether a write changes what a check finds."""
     if checked.table.address != access.table.address or _covers(checked, before):
         return False
-    return _covers(checked, item_after(access, before))
+    return _covers(checked, item_after(access.part, before))
 
 
 def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -> Finding:
@@ -216,9 +216,8 @@ def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -
 def _note_check(exchange: SeenExchange, call: _CallState) -> None:
     if exchange.table is not None and _is_check(exchange):
         is_empty = not exchange.answer.get("Count")
-        call.ranges.append(
-            _Range(exchange.sender, exchange.operation, exchange.table, exchange.request, is_empty)
-        )
+        members = dict(exchange.accesses[0].members)
+        call.ranges.append(_Range(exchange.sender, exchange.operation, exchange.table, members, is_empty))
 
 
 def _is_check(exchange: SeenExchange) -> bool:

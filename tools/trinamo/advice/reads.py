@@ -1,10 +1,12 @@
 """Rules for reads that cost more than they need: scans, filters, and one GetItem after the other."""
 
 import re
+from collections.abc import Mapping
 from typing import Any, Final
 
 import attrs
 
+from trinamo.access.expression_form import quoted
 from trinamo.access.pages import equated
 from trinamo.advice.exchanges import ItemName, SeenExchange, TableFacts, as_json, shown
 from trinamo.advice.findings import Finding, Report, Rule, money
@@ -67,12 +69,10 @@ class Reads:
     def _see_page(self, exchange: SeenExchange, table: TableFacts) -> None:
         request, answer = exchange.request, exchange.answer
         scanned, kept = answer.get("ScannedCount", 0), answer.get("Count", 0)
-        filter_ = shown(
-            request.get("FilterExpression")
-            or ", ".join(request.get("ScanFilter") or request.get("QueryFilter") or ())
-        )
+        part = exchange.accesses[0]
+        filter_ = shown(quoted(part, "FilterExpression"))
         counts = f"read {scanned:,} items and kept {kept:,}"
-        if exchange.operation == "Scan" and (better := _source_for_query(request, answer, table)):
+        if exchange.operation == "Scan" and (better := _source_for_query(part.members, answer, table)):
             rule, subject = Rule.SCAN_FOR_QUERY, better
             evidence = f"the filter compares {better}; the Scan {counts}"
         elif scanned >= SCANNED_MIN and kept <= KEPT_SHARE_MAX * scanned:
@@ -119,12 +119,9 @@ def _continues(gets: _Gets, exchange: SeenExchange, item: ItemName) -> bool:
     )
 
 
-def _source_for_query(request: dict[str, Any], answer: dict[str, Any], table: TableFacts) -> str | None:
+def _source_for_query(request: Mapping[str, Any], answer: dict[str, Any], table: TableFacts) -> str | None:
     """Name the partition key that the filter compares with a value, if there is one."""
-    legacy = {} if request.get("ConditionalOperator") == "OR" else request.get("ScanFilter") or {}
-    fixed = {name for name, test in legacy.items() if test["ComparisonOperator"] == "EQ"}
-    if request.get("FilterExpression"):
-        fixed = equated(request["FilterExpression"], request)
+    fixed = equated(request["FilterExpression"], request) if request.get("FilterExpression") else set()
     scanned = request.get("IndexName")
     if scanned is None and table.schema.key[0] in fixed:
         return f"{table.schema.key[0]}, the partition key of the table"

@@ -10,9 +10,10 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
+from trinamo.access.expression_form import quoted
+from trinamo.access.writes import effects_of, fails_when_repeated, item_after
 from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Tree, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
-from trinamo.advice.updates import effects_of, fails_when_repeated, item_after
 
 DOUBTS_MAX: Final = 64  # whole items
 
@@ -37,7 +38,7 @@ class Repeats:
     def see_failure(self, exchange: SeenExchange) -> None:
         is_unknown = exchange.error is not None and exchange.error.status >= 500
         for access in exchange.writes if is_unknown else ():
-            written = item_after(access, None) or {}
+            written = item_after(access.part, None) or {}
             if access.is_conditional and len(written) > len(access.table.schema.key):
                 self._doubts.set(
                     (exchange.sender.scope, access.item_id), _Doubt(exchange.sender.line, written)
@@ -62,7 +63,7 @@ class Repeats:
         if (
             doubt.was_read
             and doubt.line == exchange.sender.line
-            and item_after(access, None) != doubt.written
+            and item_after(access.part, None) != doubt.written
         ):
             evidence = (
                 f"{exchange.operation} of {access.shown_key} took effect, but its response was lost;"
@@ -71,11 +72,11 @@ class Repeats:
             self._report(Finding(Rule.APPLIED_TWICE, access.table.address, "", exchange.sender, evidence))
 
     def _check_update(self, exchange: SeenExchange, access: ItemAccess) -> None:
-        effects = effects_of(access)
+        effects = effects_of(access.part)
         relative = next((each for each in effects if each.how in ("adds to", "appends to")), None)
-        if relative is None or fails_when_repeated(access, effects):
+        if relative is None or fails_when_repeated(access.part, access.table.schema.key):
             return
-        expression = shown(access.members.get("UpdateExpression") or "AttributeUpdates")
+        expression = shown(quoted(access.part, "UpdateExpression"))
         evidence = (
             f"{exchange.operation} {relative.how} {relative.attribute} of {access.shown_key}: {expression}"
         )

@@ -14,8 +14,8 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.statements import attributes_of
+from trinamo.access.writes import assigned_values, updated_attributes
 from trinamo.chaos.records.runs import Request, Site, Tree
-from trinamo.chaos.records.writes import assigned_values, updated_attributes
 
 NEARBY_MAX: Final = 20  # requests before or after a write, so that a long loop takes linear time
 ITEMS_MAX: Final = 100  # of one response, for the same reason
@@ -52,8 +52,7 @@ def _edited_attributes(write: Access, earlier: Sequence[Request]) -> set[str]:
     if write.action is Action.UPDATE:
         old = _item_read(write, earlier)
         unchanged = {name for name, value in assigned_values(write).items() if old.get(name) == value}
-        # `AttributeUpdates` is the legacy form of an update expression.
-        return updated_attributes(write).union(write.members.get("AttributeUpdates") or ()) - unchanged
+        return updated_attributes(write) - unchanged
     if write.action is Action.PUT and (old := _item_read(write, earlier)):
         new = attributes_of(write)
         return {name for name in old.keys() | new.keys() if old.get(name) != new.get(name)}

@@ -15,10 +15,10 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
+from trinamo.access.writes import is_relative
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.runs import Run, items_written
 from trinamo.chaos.records.times import seconds_of
-from trinamo.chaos.records.writes import is_relative
 
 SHIFT_LIMIT_S: Final = 10  # longer than most tests, and no longer than most leases
 

@@ -84,13 +84,8 @@ def _rounded(count: float) -> int:
 def _whole_items(read: Request) -> list[Tree]:
     """Return the items of the response if it shows all their attributes. DynamoDB measures a page before the projection."""
     is_only_counted = not all(read.found)
-    return [] if _is_projected(read) or is_only_counted else read.found
-
-
-def _is_projected(read: Request) -> bool:
-    if statement := read.accesses[0].statement:
-        return getattr(statement.body, "columns", None) is not None
-    return any(map(read.parameters.get, ("ProjectionExpression", "AttributesToGet")))
+    is_projected = read.accesses[0].members.get("ProjectionExpression")
+    return [] if is_projected or is_only_counted else read.found
 
 
 def _added_items(call: ExaminedCall, read: Request) -> Iterator[Tree]:

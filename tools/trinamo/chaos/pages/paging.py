@@ -131,7 +131,7 @@ class Pages:
         if not cursor:
             cursor = (
                 {"NextToken": "page"}
-                if read.accesses[0].statement
+                if read.operation == "ExecuteStatement"
                 else {"LastEvaluatedKey": made_up_item(read)}
             )
         for at, numbers in enumerate(self.layout, 1):

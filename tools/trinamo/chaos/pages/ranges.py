@@ -7,10 +7,9 @@ from typing import Final
 from trinamo.access.accesses import Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import has_filter, reads_one_item
-from trinamo.access.statements import value_of
+from trinamo.access.writes import attribute_of
 from trinamo.chaos.pages.fillers import varied
 from trinamo.chaos.records.runs import Request, Tree
-from trinamo.chaos.records.writes import tested_attributes
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text
 
@@ -34,9 +33,7 @@ def cursor_attributes(read: Request) -> tuple[str, ...]:
 
 def is_filtered(read: Request) -> bool:
     """Whether a read has a filter. In a SELECT, a condition on anything but a key is one."""
-    if read.accesses[0].statement is None:
-        return has_filter(read.parameters)
-    return not tested_attributes(read) <= set(cursor_attributes(read))
+    return has_filter(read.accesses[0].members)
 
 
 def made_up_item(read: Request) -> Tree:
@@ -72,36 +69,20 @@ def _bytes(value: Tree) -> bytes:
 
 
 def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
-    """Yield the attribute, the operator and the first value of each term of the key condition.
-
-    That condition is in the legacy KeyConditions, in a KeyConditionExpression, or in the WHERE of a SELECT.
-    """
-    parameters = read.parameters
-    for name, legacy in (parameters.get("KeyConditions") or {}).items():
-        operator = legacy["ComparisonOperator"]
-        yield name, "=" if operator == "EQ" else operator.lower(), legacy["AttributeValueList"][0]
-    text, names = parameters.get("KeyConditionExpression"), parameters.get("ExpressionAttributeNames") or {}
-    tree, values_by_placeholder = (
-        text and parse_condition_text(text),
-        parameters.get("ExpressionAttributeValues") or {},
-    )
-    if statement := read.accesses[0].statement:
-        tree, names = getattr(statement.body, "where", None), statement.names
-        values_by_placeholder = {
-            name: value_of(read.accesses[0], each) for name, each in statement.literals.items()
-        }
-    for term in _conjuncts(tree) if tree else ():
-        paths = [str(each.elements[0]) for each in syntax.children(term) if isinstance(each, syntax.Path)]
+    """Yield the attribute, the operator and the first value of each term of the key condition."""
+    part = read.accesses[0]
+    text = part.members.get("KeyConditionExpression")
+    for term in _conjuncts(parse_condition_text(text)) if text else ():
+        names = [attribute_of(each, part) for each in syntax.children(term) if isinstance(each, syntax.Path)]
         values = [
-            values_by_placeholder[each.placeholder]
+            part.members["ExpressionAttributeValues"][each.placeholder]
             for each in syntax.children(term)
             if isinstance(each, syntax.Value)
         ]
-        name = names.get(paths[0], paths[0]) if paths else ""
-        if name in cursor_attributes(read) and values and values[0]:
+        if names and names[0] in cursor_attributes(read) and values and values[0]:
             # A comparison has an operator, and a function call has a name. The remaining form of a key condition is BETWEEN.
             test = getattr(term, "operator", None) or getattr(term, "function", "between")
-            yield name, str(test), values[0]
+            yield names[0], str(test), values[0]
 
 
 def _conjuncts(tree: syntax.Node) -> Iterator[syntax.Node]:

@@ -9,15 +9,11 @@ If a real second call proves the lock, and no other code bypasses it, there is n
 from enum import Enum, auto
 
 from trinamo.access.accesses import Action
+from trinamo.access.writes import updated_attributes
 from trinamo.chaos.experiments import ExaminedCall, Trial
 from trinamo.chaos.records.plans import Plan, Second
 from trinamo.chaos.records.runs import Request, Row, rejected_sites
-from trinamo.chaos.records.writes import (
-    compares_values,
-    locked_attributes,
-    tested_attributes,
-    updated_attributes,
-)
+from trinamo.chaos.records.writes import compares_values, locked_attributes, tested_attributes
 
 
 class Locking(Enum):

@@ -25,7 +25,7 @@ The modules:
     plans           the faults that a run may meet
     facts           items as plain values
     times           which values look like times
-    writes          what a write's expressions do
+    writes          what the parts of a write test and change together
     conditions      whether a write's condition holds for some attributes
     held_locks      the lock items that a test holds while it makes a call
     arguments       reads and edits the arguments of a call

@@ -5,13 +5,13 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from trinamo.access.writes import assigned_values
 from trinamo.chaos import hints
 from trinamo.chaos.experiments import ExaminedCall
 from trinamo.chaos.records.arguments import scalars
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.runs import ItemId, Request, Row, Run, Tree
 from trinamo.chaos.records.times import holds_a_time
-from trinamo.chaos.records.writes import assigned_values
 
 _SETS: Final = ("SS", "NS", "BS")
 

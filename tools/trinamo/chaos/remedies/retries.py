@@ -1,8 +1,9 @@
 """Chooses the fix for a write whose response is lost, and which is sent again."""
 
+from trinamo.access.writes import is_relative, updated_attributes
 from trinamo.chaos.experiments import ExaminedCall, Verdict
 from trinamo.chaos.records.runs import Request, Run, written
-from trinamo.chaos.records.writes import is_relative, locked_attributes, only_delete, updated_attributes
+from trinamo.chaos.records.writes import locked_attributes, only_delete
 from trinamo.chaos.remedies.changes import increments, uses_a_value
 from trinamo.findings import fixes
 

@@ -30,7 +30,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _checks_of_projection(call: ExaminedCall, read: Request) -> Iterator[Check]:
-    index, parameters = read.accesses[0].index, read.parameters
+    index, parameters = read.accesses[0].index, read.accesses[0].members
     # The audit judges a request that names its attributes, without a run.
     names_attributes = parameters.get("ProjectionExpression") or parameters.get("Select") == "ALL_ATTRIBUTES"
     if not index or names_attributes or (found := call.suite.audit.pair_of(read)) is None:

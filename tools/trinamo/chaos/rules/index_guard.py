@@ -64,12 +64,7 @@ def _has_marker(call: ExaminedCall, write: Request, read: Request) -> bool:
 def _claims_or_limits(part: Access) -> bool:
     """Whether a write needs its item to be new, or updates it under a condition on a value, as for a counter's limit."""
     condition = str(part.members.get("ConditionExpression"))
-    is_insert = part.action is Action.PUT and part.statement is not None
-    return (
-        is_insert
-        or "attribute_not_exists" in condition
-        or (part.action is Action.UPDATE and ":" in condition)
-    )
+    return "attribute_not_exists" in condition or (part.action is Action.UPDATE and ":" in condition)
 
 
 def _texts(value: object) -> set[str]:

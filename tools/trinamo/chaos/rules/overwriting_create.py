@@ -10,6 +10,7 @@ from itertools import product
 from typing import Final
 
 from trinamo.access.accesses import Access, Action, table_of
+from trinamo.access.writes import updated_attributes
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import OVERWRITTEN_ITEM, Explanation
 from trinamo.chaos.records.arguments import scalars
@@ -19,7 +20,6 @@ from trinamo.chaos.records.runs import (
     Request,
     Row,
 )
-from trinamo.chaos.records.writes import updated_attributes
 from trinamo.findings import fixes
 
 ITEMS_MAX: Final = 3  # of one transaction
@@ -35,8 +35,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
             continue
         created = [after for before, after in write.changes.values() if after.item and not before.item]
         for part, row in product(write.accesses, created[:ITEMS_MAX]):
-            has_condition = part.members.keys() & {"ConditionExpression", "Expected"}
-            is_blind = part.action is Action.PUT and not has_condition
+            is_blind = part.action is Action.PUT and not part.members.get("ConditionExpression")
             # A transaction has several parts and several rows, so match them by the key.
             is_its_row = all((part.attributes or {}).get(name) == value for name, value in row.key.items())
             if is_blind and is_its_row and (sign := _sign(call, part, row)):

@@ -15,6 +15,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Final
 
+from trinamo.access.writes import is_relative
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.pages.paging import Pages
@@ -23,7 +24,7 @@ from trinamo.chaos.races.locks import Locking, locking_of, versions_of
 from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request, Tree, path_of, written
-from trinamo.chaos.records.writes import compares_values, has_condition, is_relative
+from trinamo.chaos.records.writes import compares_values, has_condition
 
 STEPS: Final = 10**12
 """How often the crowd makes the call's change of a number. That uses up any stock or balance in a test."""

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.access.accesses import Action, table_of
+from trinamo.access.writes import assigned_texts
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.races.locks import Locking, locking_of
@@ -17,7 +18,7 @@ from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.runs import Request, Tree, written
 from trinamo.chaos.records.times import holds_a_time
-from trinamo.chaos.records.writes import assigned_texts, compares_values
+from trinamo.chaos.records.writes import compares_values
 
 TEXTS_MAX: Final = 6  # of one write; each costs a run
 

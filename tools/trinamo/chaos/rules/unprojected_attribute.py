@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.deployment.differences import named_attributes
+from trinamo.access.writes import named_attributes
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.records.plans import Plan, Projected

@@ -14,15 +14,14 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Access
+from trinamo.access.writes import effects_of, updated_attributes
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.records.arguments import places
 from trinamo.chaos.records.plans import Once, Outage, Plan
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Request, Site
-from trinamo.chaos.records.writes import locked_attributes, updated_attributes
-from trinamo.expressions import syntax
-from trinamo.expressions.parser import parse_update_text
+from trinamo.chaos.records.writes import locked_attributes
 from trinamo.faults.behaviors import RequestBehavior, fitting
 from trinamo.findings import fixes
 
@@ -49,23 +48,8 @@ def _counters(write: Request, part: Access) -> Iterator[str]:
     A part that changes what its condition compares, such as a version, has none. One of two overlapping callers must fail
     there anyway.
     """
-    if locked_attributes(attrs.evolve(write, accesses=[part])) & updated_attributes(part):
-        return
-    text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
-    actions = parse_update_text(text).actions if text else ()
-    if part.statement is not None:
-        actions, names = getattr(part.statement.body, "actions", ()), part.statement.names
-    values = part.members.get("ExpressionAttributeValues") or {}
-    for action in actions:
-        operand, head = action.operand, str(action.path.elements[0])
-        if isinstance(operand, syntax.Sum):
-            read = (str(each.elements[0]) for each in syntax.nodes(operand) if isinstance(each, syntax.Path))
-            counts = names.get(head, head) in {names.get(each, each) for each in read}
-        else:
-            is_added = action.section == "ADD" and isinstance(operand, syntax.Value)
-            counts = is_added and "N" in values.get(getattr(operand, "placeholder", ""), ())
-        if counts:
-            yield names.get(head, head)
+    if not locked_attributes(attrs.evolve(write, accesses=[part])) & updated_attributes(part):
+        yield from (each.attribute for each in effects_of(part) if each.how == "adds to")
 
 
 def _is_redelivered(call: ExaminedCall) -> bool:

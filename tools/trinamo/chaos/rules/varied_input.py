@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any, Final
 
 from trinamo.access.operations import Trait, row_of
+from trinamo.access.writes import updated_attributes
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import REJECTED_REQUEST, Explanation
 from trinamo.chaos.pages.fillers import varied
@@ -26,7 +27,6 @@ from trinamo.chaos.records.runs import (
     rejection,
     written,
 )
-from trinamo.chaos.records.writes import updated_attributes
 from trinamo.model.requests.limits import BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX
 
 INPUTS_MAX: Final = 3  # of one request

@@ -9,6 +9,7 @@ from typing import Any, Final
 import orjson
 
 from trinamo.access.accesses import Access, ApiCall, accesses, tables_of
+from trinamo.access.expression_form import with_expressions
 from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
@@ -124,6 +125,8 @@ class Watcher:
                     tables[name] = await self._facts_of(address, sender)
                 except ApiError as problem:
                     self._warn_once(address, problem)
+            schemas = {name: facts.schema for name, facts in tables.items()}
+            parts = [with_expressions(each, schemas.get(each.name)) for each in parts]
             if sender.sandbox:
                 parts = [_outside_of_sandbox(each, sender) for each in parts]
             answer, ended = orjson.loads(seen["answer"]), self._clock.monotonic()

@@ -10,6 +10,7 @@ in it.
 
 from collections import Counter
 from collections.abc import Hashable
+from functools import partial
 from types import CodeType, FrameType
 from typing import Any
 
@@ -23,7 +24,7 @@ from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
-from trinamo.repeats.performer import Performer, parsed, request_of
+from trinamo.repeats.performer import Performer, described, parsed, request_of, translate_statements
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
@@ -98,6 +99,7 @@ class Visits:
             return await visit.performer.answer(handle, sent, sender_of(call))
         self.modules |= {id(line.globals): line.globals for line in call.stack.lines if not line.in_test}
         visit.requests.append(request := request_of(sent, sender_of(call)))
+        await translate_statements(request, partial(described, handle, sent))
         answer = await handle(sent)
         request.answer = parsed(answer)
         request.wrote = writes_items(request.accesses) and not request.error
@@ -112,6 +114,7 @@ class Visits:
         if not (may_concern_a_lock(sent.accesses) and len(self.writes) < WRITES_MAX):
             return await handle(sent)
         request = request_of(sent, sender_of(call))
+        await translate_statements(request, partial(described, handle, sent))
         answer = await handle(sent)
         if not isinstance(answer, ApiError):
             self.writes.append(OrdinaryWrite(request, None))

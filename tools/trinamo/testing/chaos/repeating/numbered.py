@@ -10,18 +10,20 @@ errors, apart from `duplicate_records`, which `deliver` handles.
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Hashable
+from functools import partial
 from typing import Any, Final
 
 import orjson
 
 from trinamo.access.pages import start_of
+from trinamo.access.writes import is_relative
 from trinamo.chaos.experiments import Verdict
 from trinamo.chaos.records.runs import Request
-from trinamo.chaos.records.writes import claims_keys, is_relative
+from trinamo.chaos.records.writes import claims_keys
 from trinamo.faults.behaviors import BATCHES, LAGS, PAGES, RequestBehavior, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.repeats.performer import request_of
+from trinamo.repeats.performer import described, request_of, translate_statements
 from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.senders import SdkCall
@@ -53,6 +55,7 @@ class Numbered:
         if call is None or not call.stack.under_test:
             return (await self._chaos.perform(handle, sent)).answer
         request = request_of(sent, sender_of(call))
+        await translate_statements(request, partial(described, handle, sent))
         if call.stack.in_trigger:
             self._of_triggers.append(request)
         result = await self._chaos.perform(

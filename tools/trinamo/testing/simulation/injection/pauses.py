@@ -10,6 +10,7 @@ import ast
 import linecache
 from collections.abc import Callable, Iterable
 
+from trinamo.access.expression_form import may_have_condition
 from trinamo.testing.simulation.injection.conflicts import used_items
 from trinamo.testing.simulation.plans import FaultKind, LateStart, RunPlan
 from trinamo.testing.simulation.records import Attempt, RunRecord
@@ -17,10 +18,7 @@ from trinamo.testing.simulation.records import Attempt, RunRecord
 
 def takes_over(write: Attempt, paused_caller: str, attempts: Iterable[Attempt]) -> bool:
     """Whether a successful write of another caller is a takeover. `attempts` are those of the run so far."""
-    is_conditional = any(
-        part.statement is not None or part.members.get("ConditionExpression") or part.members.get("Expected")
-        for part in write.parts
-    )
+    is_conditional = any(may_have_condition(part) for part in write.parts)
     items = list(used_items(write, write.key_names)) if is_conditional else []
     own_writes = (each for each in attempts if each.caller == paused_caller and each.wrote)
     return any(item in items for each in own_writes for item in used_items(each, write.key_names))
