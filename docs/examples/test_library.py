@@ -32,6 +32,8 @@ TABLES = [
     table("members", "id", others=("email",), GlobalSecondaryIndexes=[BY_EMAIL]),
     table("books", "id"),
     table("markers", "id"),
+    table("passes", "id"),
+    table("bookings", "room", "begins"),
     table("loans", "member", "book", StreamSpecification=STREAM),
 ]
 BOOKS = [{"id": title.lower(), "title": title, "copies": 1} for title in ("Emma", "Ivanhoe", "Ulysses")]
@@ -140,3 +142,66 @@ def test_a_loan_is_charged_once() -> None:
 def test_a_member_gets_a_card() -> None:
     library_fixed.register("ann", "1234")
     assert members.get_item(Key={"id": "card#1234"})["Item"]["holder"] == "ann"
+
+
+def test_a_book_is_retitled() -> None:
+    books.put_item(Item=BOOKS[0] | {"status": "new"})
+    library_fixed.retitle("emma", "Emma II")
+    assert library_fixed.status_of("emma") == ("Emma II", "new")
+    with pytest.raises(Refused):
+        library_fixed.retitle("ulysses", "Ulysses II")
+
+
+def test_a_job_runs_again_after_it_has_ended() -> None:
+    for _ in range(2):
+        library_fixed.run_alone("job#stock", lambda: None)
+    assert books.scan()["Count"] == 0
+
+
+def test_a_member_borrows_three_books() -> None:
+    for book in ("emma", "emma", "ivanhoe", "ulysses"):
+        library_fixed.borrow("ann", book)
+    with pytest.raises(Refused):
+        library_fixed.borrow("ann", "walden")
+
+
+def test_bookings_do_not_overlap() -> None:
+    library_fixed.book_room("attic", "09:00", "11:00")
+    with pytest.raises(Refused):
+        library_fixed.book_room("attic", "10:00", "12:00")
+
+
+def test_cards_are_numbered() -> None:
+    assert [library_fixed.next_card_number() for _ in range(2)] == [1, 2]
+
+
+def test_an_address_bounces() -> None:
+    assert library_fixed.join_and_show("ann", "ann@example.com")["email"] == "ann@example.com"
+    library_fixed.mark_bounced("ann@example.com")
+    assert members.get_item(Key={"id": "ann"})["Item"]["bounced"]
+
+
+def test_loans_are_logged(dynamodb_cluster: Any) -> None:
+    trigger = dynamodb_cluster.trigger("loans", library_fixed.log_loans)
+    loans.put_item(Item={"member": "ann", "book": "emma"})
+    trigger.caught_up()
+    assert [entry["book"] for entry in books.scan()["Items"]] == ["emma"]
+
+
+def test_a_new_pass_is_valid() -> None:
+    ttl: Any = {"Enabled": True, "AttributeName": "expires"}
+    books.meta.client.update_time_to_live(TableName="passes", TimeToLiveSpecification=ttl)
+    library_fixed.issue_pass("1234")
+    assert library_fixed.is_valid("1234")
+
+
+def test_each_review_is_an_item() -> None:
+    for member in ("ann", "bob"):
+        library_fixed.review("emma", member, "Witty")
+    assert books.scan()["Count"] == 2
+
+
+def test_the_catalog_is_sorted() -> None:
+    for book in BOOKS:
+        books.put_item(Item=book)
+    assert library_fixed.catalog() == ["Emma", "Ivanhoe", "Ulysses"]

@@ -12,8 +12,7 @@ import pytest
 
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run
-from trinamo.advice.findings import Rule
-from trinamo.chaos.remedies.choice import CASES
+from trinamo.chaos import remedies
 from trinamo.chaos.rules import KINDS
 from trinamo.findings import fixes
 
@@ -46,6 +45,7 @@ FITTING = {
     "set_theme": fixes.READ_CONSISTENTLY,
     "sign_up": fixes.INDEX_AS_GUARD,
     "invite": fixes.INDEX_AS_GUARD,
+    "welcome": fixes.OPTIMISTIC_LOCK,
     "subscribe": fixes.READ_THE_TABLE,
     "deposit": fixes.APPLY_ONCE,
     "view": fixes.APPLY_ONCE,
@@ -125,15 +125,8 @@ def test_chaos_examines_every_function(runs):
 
 
 def fixes_of(findings):
-    """Return the fix rows of findings, and the fixes that end their rows for other kinds."""
     texts = [" ".join(finding.text.split()) for finding in findings]
-    candidates = {text for text in vars(fixes).values() if isinstance(text, str)}
-    return {
-        fix
-        for fix in candidates
-        for text in texts
-        if re.search(rf"(fix:|\.) {re.escape(fix)}($| \w+:)", text)
-    }
+    return {re.search(r" fix: (.*?) more: ", text)[1] for text in texts}
 
 
 def test_each_finding_has_the_fix_that_fits_it(runs):
@@ -141,13 +134,10 @@ def test_each_finding_has_the_fix_that_fits_it(runs):
     assert {name: printed[name] for name, fix in FITTING.items() if fix not in printed[name]} == {}
 
 
-def test_each_case_of_a_kind_has_a_faulty_function():
-    assert {fix for cases in CASES.values() for fix in cases.values()} <= set(FITTING.values())
-
-
-def test_a_fix_has_at_most_four_sentences():
-    texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in Rule}
-    assert [text for text in texts | set(FITTING.values()) if text.count(". ") > 3] == []
+def test_each_fix_that_chaos_can_choose_has_a_faulty_function():
+    source = "".join(path.read_text() for path in Path(remedies.__file__).parent.glob("*.py"))
+    chosen = {getattr(fixes, name) for name in re.findall(r"\bfixes\.([A-Z_]+)", source)}
+    assert chosen - set(FITTING.values()) == {fixes.MESSAGES_LAST, fixes.RETRY}  # these are parts of fixes
 
 
 def test_a_report_names_the_price_of_its_transactions_once(runs):

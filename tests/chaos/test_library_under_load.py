@@ -5,14 +5,17 @@ from importlib import import_module
 import pytest
 
 from chaos.load import CALLERS, CALLS, count, under_load
-from chaos.test_manual_under_load import SUPPLY, _imports_from_the_manual, read, with_tables  # noqa: F401
+from chaos.test_manual_under_load import SUPPLY, _imports_from_the_manual, read  # noqa: F401
 
-pytestmark = [pytest.mark.slow, with_tables(members="id", books="id", loans="member", markers="id")]
+pytestmark = [pytest.mark.slow, pytest.mark.dynamodb(transaction_conflicts=True)]
 
 
 @pytest.fixture
 def library(dynamodb_url):
-    return import_module("library_fixed")
+    library = import_module("library_fixed")
+    for table in import_module("test_library").TABLES:
+        library.db.create_table(**table)
+    return library
 
 
 @pytest.fixture
@@ -104,3 +107,59 @@ def test_a_member_gets_one_card(library, run):
     )
     cards = {item["id"] for item in library.members.scan()["Items"] if "holder" in item}
     assert cards == {f"card#{number}" for number in winners(outcomes)}
+
+
+def test_a_new_title_keeps_the_reservations(library, run):
+    library.books.put_item(Item={"id": "emma", "copies": CALLS})
+    run(lambda number: library.retitle("emma", "Emma") if number % 2 else library.reserve("emma"))
+    assert read("books", id="emma") == {"id": "emma", "copies": CALLS // 2, "title": "Emma"}
+
+
+def test_a_lock_has_one_holder_and_is_released(library, run):
+    def count_run():
+        runs = read("members", id="stock")["runs"]
+        library.members.update_item(
+            Key={"id": "stock"}, UpdateExpression="SET runs = :n", ExpressionAttributeValues={":n": runs + 1}
+        )
+
+    library.members.put_item(Item={"id": "stock", "runs": 0})
+    outcomes = run(lambda _: library.run_alone("job#stock", count_run), operation="PutItem")
+    assert read("members", id="stock")["runs"] == outcomes.count(None) >= CALLS // CALLERS
+    assert library.books.scan()["Count"] == 0
+
+
+def test_a_member_gets_three_loans(library, run):
+    outcomes = run(lambda number: library.borrow("ann", f"book{number // 2}"))
+    lent = {loan["book"] for loan in library.loans.scan()["Items"]}
+    assert len(lent) == read("members", id="count#ann")["open_loans"] == 3
+    assert [outcome is None for outcome in outcomes] == [f"book{each // 2}" in lent for each in range(CALLS)]
+
+
+def test_overlapping_bookings_have_one_winner(library, run):
+    outcomes = run(
+        lambda number: library.book_room(
+            "attic", f"{number // CALLERS}:{number:02}", f"{number // CALLERS}:59"
+        ),
+        verbs=("throttle", "lost_answer"),
+    )
+    assert library.db.Table("bookings").scan()["Count"] == len(winners(outcomes))
+
+
+def test_each_card_has_its_own_number(library, run):
+    assert len(set(run(lambda _: library.next_card_number(), operation="UpdateItem"))) == CALLS
+
+
+def test_a_bounce_keeps_the_fees(library, run):
+    library.join("ann", "ann@example.com")
+    run(lambda number: library.mark_bounced("ann@example.com") if number % 2 else library.charge("ann", 10))
+    member = read("members", id="ann")
+    assert (member["bounced"], member["fees"]) == (True, 10 * CALLS // 2)
+
+
+def test_each_record_is_logged_once(library, run):
+    record = {"dynamodb": {"Keys": {"book": {"S": "emma"}}}}
+    run(
+        lambda number: library.log_loans({"Records": [record | {"eventID": number // 2}]}),
+        operation="PutItem",
+    )
+    assert library.books.scan()["Count"] == CALLS // 2

@@ -17,6 +17,8 @@ def test_every_rule_of_chaos_and_the_adviser_is_explained():
     race = explained("race")
     assert race.startswith(f"# race\n\n{KINDS['race'].why}")
     assert "def reserve(" in race
+    assert "def book_room(" in race  # in the last subsection
+    assert "trinamo explain race" in explained("read-then-write")
     assert "trinamo explain transact.py" in race
     assert "replica_lag" not in race
     assert "1,000 write units" in explained("hot-key")

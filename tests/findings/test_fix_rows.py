@@ -1,7 +1,15 @@
 """Findings of one kind can have different fixes. A report never shows the fix of one finding for another."""
 
+import re
+from pathlib import Path
+
+import pytest
+
+from trinamo.advice.findings import Rule
+from trinamo.chaos.rules import KINDS
 from trinamo.findings import fixes
 from trinamo.findings.model import Finding, Location
+from trinamo.findings.names import event_names
 from trinamo.findings.report import Report
 from trinamo.findings.sarif import sarif_of
 from trinamo.findings.text import report_lines
@@ -21,7 +29,7 @@ def help_of(report):
 
 
 def test_the_help_of_a_rule_is_a_fix_only_if_all_results_share_it():
-    assert help_of(report_with("Use ADD.", "Use ADD.")) == "Use ADD."
+    assert help_of(report_with("Use ADD.", "Use ADD.")) == "Use ADD. For examples, run: trinamo explain race"
     assert "Use" not in help_of(report_with("Use ADD.", "Use DELETE."))
 
 
@@ -63,7 +71,27 @@ def test_users_of_our_client_get_its_features_instead_of_the_helper():
     assert text.endswith("do most of a fix for you.")
 
 
-def test_a_short_report_has_the_fix_of_a_further_kind():
-    races = [race("app.py", "Use ADD.", number, expected=("1",) * 30) for number in range(1, 15)]
-    grows = Finding("growing_item", False, "Grows", "seen", "Set a limit.", lines=races[0].lines)
-    assert "[growing_item] Set a limit." in ending(*races, grows)
+@pytest.mark.parametrize("count", [1, 14], ids=["full", "short"])
+def test_a_bug_has_one_fix_and_names_the_command_for_more(count):
+    races = [race("app.py", "Use ADD.", number, expected=("1",) * 30) for number in range(1, count + 1)]
+    half_done = Finding("half_done", False, "Stops", "seen", fixes.ALL_OR_NOTHING, lines=races[0].lines)
+    text = ending(*races, half_done)
+    assert text.count("Use ADD.") == text.count("trinamo explain race") == 1
+    assert "half_done" in text
+    assert "ransact" not in text
+
+
+def test_a_finding_in_javascript_names_the_command_of_the_npm_package():
+    assert "npx trinamo explain race" in ending(race("app.ts", "Use ADD."))
+
+
+def test_a_fix_is_short_and_names_no_file():
+    texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in Rule}
+    texts |= {text for name, text in vars(fixes).items() if name.isupper()}
+    assert [text for text in texts if text.count(". ") > 2 or len(text.split()) > 52 or "docs/" in text] == []
+
+
+def test_the_manual_has_one_section_for_each_kind():
+    page = (Path(__file__).parents[2] / "docs/reference/rules.md").read_text(encoding="utf-8")
+    of_adviser = [rule.id for rule in Rule if KINDS.keys().isdisjoint(event_names(rule.id))]
+    assert sorted(re.findall(r"(?m)^### (.*)", page)) == sorted([*KINDS, *of_adviser])

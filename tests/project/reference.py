@@ -5,7 +5,6 @@ PYTHONPATH=tests python -m project.reference
 In a written page, it replaces only the text between `<!-- generated: NAME -->` and `<!-- end of generated -->`.
 """
 
-import ast
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -17,10 +16,8 @@ import click
 
 from project import api_pages, fault_tools, topics, variables
 from project.api_pages import names
-from project.levels import LEVELS
 from project.public_surface import control_routes
 from trinamo.advice.findings import Rule
-from trinamo.chaos.remedies.choice import CASES
 from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import trinamo
 from trinamo.faults.verbs import ALIASES, KNOWN, NETWORK_DELAY, VERBS
@@ -42,34 +39,6 @@ SHARES_FLAGS_WITH = {
     "trinamo snapshot": "trinamo reset",
 }
 """The flags that two commands have in common are described at the second."""
-EXAMPLES = {
-    "race": "reserve",
-    "short_pages": "loans_of",
-    "empty_pages": "overdue",
-    "unprocessed_items": "add_books",
-    "unprocessed_keys": "titles",
-    "stale_reads": "rename",
-    "index_lag": "join",
-    "replica_lag": "move",
-    "duplicate_records": "count_loans",
-    "lost_answer": "charge",
-    "throttle": "is_member",
-    "transaction_conflict": "lend",
-}
-"""The function of the lending library that has each kind of bug."""
-ALTERNATIVES = {
-    "race": {
-        "halve_fees": "An optimistic lock works for any change. To put a whole item, check a version that every writer raises. Here `attempts` yields with jittered backoff:",
-        "claim_desk": "A single conditional write needs no transaction. Its request ID tells a retry from another caller. If another write could replace that ID before the retry, use an optimistic lock instead:",
-    },
-    "lost_answer": {
-        "charge_for_loan": "One UpdateItem is enough for an item that gets few such writes. It stores the ID of each request in a bounded set:",
-    },
-    "half_done": {
-        "register": "Without a transaction, let another attempt continue. If the first write is done, it still makes the later ones:",
-    },
-}
-"""Other remedies for a kind, which are functions of the fixed library."""
 
 
 def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -213,77 +182,27 @@ def environment() -> Iterator[str]:
     yield names(sorted(variables.of_aws() - variables.described())) + "."
 
 
-def source_of(function: str, version: str = "fixed") -> str:
-    source = (DOCS / f"examples/library_{version}.py").read_text()
-    node = next(each for each in ast.parse(source).body if getattr(each, "name", None) == function)
-    return f"{ast.get_source_segment(source, node)}\n"
-
-
-def example(function: str) -> str:
-    versions = [f"# {version}\n{source_of(function, version)}" for version in ("faulty", "fixed")]
-    return f"<!-- example: {function} -->\n```python\n" + "\n\n".join(versions) + "```"
-
-
-def explained(kind: str) -> Iterator[str]:
-    explanation = KINDS[kind]
-    yield from (f"### {kind}", explanation.why, f"**Level:** {LEVELS[kind]}", f"**Fix:** {explanation.fix}")
-    if explanation.for_partiql:
-        yield f"**PartiQL:** {' '.join(explanation.for_partiql)}"
-    if kind in EXAMPLES:
-        yield example(EXAMPLES[kind])
-    if cases := [(case, fix) for case, fix in CASES.get(kind, {}).items() if fix != explanation.fix]:
-        yield "A finding has the fix that fits its call:"
-        yield table(("The call", "Fix"), cases)
-    for function, introduction in ALTERNATIVES.get(kind, {}).items():
-        yield from (introduction, f"```python\n{source_of(function)}```")
-
-
-def rules() -> Iterator[str]:
-    yield "# Rules"
-    yield "## Chaos"
-    yield (
-        "[Chaos](../bugs/chaos.md) tries these behaviors. The examples come from [a lending library](../examples/library_faulty.py)"
-        " and [its fixed twin](../examples/library_fixed.py). To see their reports, run `pytest --dynamodb-chaos` in `docs/examples`."
-    )
-    kinds = sorted(KINDS.items())
+def behaviors() -> Iterator[str]:
     spellings = [*KNOWN, *ALIASES, *(rule.id for rule in Rule)]
     rows = []
-    for kind, explanation in kinds:
+    for kind, explanation in sorted(KINDS.items()):
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
-    yield (
-        "While a transaction holds an item, the item's plain writes can fail with `TransactionConflictException`, and must retry it."
-        " So the fixed functions use `transact` and `retry_conflicts` from [transact.py](../recipes/transact.py)"
-        " ([JavaScript](../recipes/transact.mjs), [our client](../client/guide.md#from-boto3)). `db` is a boto3 resource."
-    )
-    yield (
-        "`transact` retries conflicts, throttles and unknown outcomes with one token. If a condition fails, its result is false,"
-        " and `.failed` has the indexes of those actions; in JavaScript, it throws `Rejected`, with the same `failed`."
-        " Both helpers retry for 20 seconds, plus their last request. A Lambda function times out after 3 seconds by default,"
-        " so raise its timeout, or pass fewer `seconds`."
-    )
-    for kind, _ in kinds:
-        yield from explained(kind)
-    yield "## The adviser"
-    yield "[The adviser](../bugs/adviser.md) has these rules. SARIF, baselines and JSON use the ID. Reports use the name of chaos, if there is one."
-    yield table(
-        ("ID", "Same bug as", "Reported when", "Not reported when", "Fix"),
-        [
-            (
-                f"`{rule.id}`",
-                names(each for each in event_names(rule.id) if each in KINDS),
-                rule.value.when,
-                rule.value.unless,
-                rule.value.fix,
-            )
-            for rule in Rule
-        ],
-    )
+
+
+def adviser() -> Iterator[str]:
+    rows = []
+    for rule in Rule:
+        kinds = names(each for each in event_names(rule.id) if each in KINDS)
+        rows.append((f"`{rule.id}`", kinds, rule.value.when, rule.value.unless))
+    yield table(("ID", "Same bug as", "Reported when", "Not reported when"), rows)
 
 
 def filled(block: re.Match[str]) -> str:
     writers: dict[str, Callable[[], Iterable[str]]] = {
+        "adviser": adviser,
+        "behaviors": behaviors,
         "fault fields": fault_fields,
         "faults": faults,
         "internal variables": lambda: [listed(variables.INTERNAL)],
@@ -300,15 +219,14 @@ def filled(block: re.Match[str]) -> str:
 def pages() -> dict[Path, str]:
     writers = {
         "reference/flags.md": flags,
-        "reference/rules.md": rules,
         "reference/variables.md": environment,
     }
     texts = {DOCS / name: "\n\n".join([*write(), NOTICE]) + "\n" for name, write in writers.items()}
-    texts[topics.PATH] = topics.topics(texts[DOCS / "reference/rules.md"])
     for page in DOCS.glob("*/*.md"):
         text, blocks = BLOCK.subn(filled, page.read_text(encoding="utf-8"))
         if blocks:
             texts[page] = text
+    texts[topics.PATH] = topics.topics(texts[DOCS / "reference/rules.md"])
     return texts
 
 

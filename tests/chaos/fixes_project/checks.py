@@ -219,6 +219,16 @@ def test_invite(table, function):
         function(table, "third", "ann@example.com")
 
 
+@fixes("index_lag", stale_data.welcome, stale_data.welcome_with_a_lock)
+def test_welcome(table, function):
+    """It writes an item that it has read from a GSI, which has no ConsistentRead."""
+    for user in "ann", "bob":
+        table.put_item(Item=key(user) | {"email": f"{user}@example.com", "phase": "new"})
+    assert function(table, "ann@example.com")
+    stale_data.block(table, "bob")
+    assert not function(table, "bob@example.com")
+
+
 @fixes("index_lag", stale_data.subscribe, stale_data.subscribe_and_read_the_table)
 def test_subscribe(table, function):
     assert function(table, "ann", "ann@example.com")["pk"] == "ann"

@@ -47,6 +47,7 @@ INPUTS = {
     stale_data.set_theme: ({}, [("ann", "dark"), ("ann", "light")]),
     stale_data.sign_up: ({}, [("ann", "a@x"), ("ann", "a@x"), ("bob", "a@x"), ("bob", "b@x")]),
     stale_data.invite: ({}, [(name, "a@x") for name in ("first", "first", "second", "third")]),
+    stale_data.welcome: ({"ann": {"email": "a@x", "phase": "new"}}, [("a@x",), ("a@x",), ("b@x",)]),
     stale_data.subscribe: ({}, [("ann", "a@x")] * 2),
     retries.deposit: ADDING,
     retries.view: ({}, [("home",)] * 2),

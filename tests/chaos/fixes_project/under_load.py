@@ -312,6 +312,14 @@ def test_an_address_gets_two_invitations(table, run):
     assert sum("email" in item for item in table.scan()["Items"]) == 2
 
 
+@each_of(stale_data.welcome_with_a_lock)
+def test_a_user_is_welcomed_once(table, run):
+    for name in {name_in_round(number) for number in range(CALLS)}:
+        table.put_item(Item=key(name) | {"email": name, "phase": "new"})
+    outcomes = run(lambda number: (name_in_round(number),), verbs=FOR_ONE_WRITE)
+    one_winner_per_round([number for number, won in enumerate(outcomes) if won])
+
+
 @each_of(races.enroll_with_a_count)
 def test_a_course_is_filled(table, run):
     numbers = accepted(run(lambda number: ("math", f"{number:02}")))

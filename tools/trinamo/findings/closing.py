@@ -29,7 +29,7 @@ def advises_a_transaction(fix: str) -> bool:
 
 def closing_notes(bugs: Sequence[Group]) -> Iterator[str]:
     """Yield the paragraphs that end a report. Most reports without a transaction have none."""
-    shown = [each for bug in bugs for each in (bug.first, *bug.other_kinds)]
+    shown = [bug.first for bug in bugs]
     advising = [each for each in shown if advises_a_transaction(each.fix)]
     if advising:
         yield _PRICE + _other_writers(advising)

@@ -1,15 +1,14 @@
 """What a report says about one bug. The terminal, the HTML report and the console show the same rows."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 import attrs
 
 from trinamo.findings.bugs import Group
 from trinamo.findings.closing import closing_notes
 from trinamo.findings.model import Location
-
-_SIMULATE: Final = "To keep this race as a test, run both callers with sim.together under @trinamo.testing.simulate, and assert the outcome."
+from trinamo.findings.pointers import explain_command
 
 
 class Row(NamedTuple):
@@ -45,13 +44,6 @@ def named(location: Location) -> str:
     return f"{location} in {location.function}" if location.function else str(location)
 
 
-def simulation_hint(bug: Group) -> str:
-    """Return how to keep a race that chaos has found in Python code as a simulated test, or "" for any other bug."""
-    is_python = bug.line is not None and bug.line.path.endswith(".py")
-    is_race = any(each.id == "race" for each in bug.findings)
-    return _SIMULATE if is_python and is_race else ""
-
-
 def _cause(bug: Group) -> Iterator[Row]:
     first = bug.first
     if bug.line is not None:
@@ -73,14 +65,12 @@ def _effect(bug: Group) -> Iterator[Row]:
     yield Row("cost", [first.cost])
     yield Row("why", [first.why])
     yield Row("fix", [first.fix])
-    yield Row(
-        "also", [f"{each.title} [{each.kind}]: {each.evidence}. {each.fix}" for each in bug.other_kinds]
-    )
+    yield Row("more", [explain_command(first, first.kind)], is_code=True)
+    yield Row("also", [f"{each.title} [{each.kind}]: {each.evidence}" for each in bug.other_kinds])
     aliases = {each.id for each in bug.findings if each.id != each.kind}
     yield Row("alias", [", ".join(sorted(aliases))], is_code=True)
     yield Row("tests", bug.tests, is_code=True)
     yield Row("repeat", [first.repeat], is_code=True)
-    yield Row("simulate", [simulation_hint(bug)], is_code=True)
     others = [each.kind for each in bug.other_kinds if each.confirmed and first.accept]
     yield Row("accept", [", ".join([first.accept, *others])], is_code=True)
 

@@ -12,6 +12,7 @@ from trinamo.findings.baseline import Identity
 from trinamo.findings.bugs import Group
 from trinamo.findings.closing import closing_notes
 from trinamo.findings.model import Finding, Location, Step
+from trinamo.findings.pointers import explain_command
 from trinamo.findings.report import Report
 from trinamo.findings.text import lines_of
 
@@ -53,12 +54,13 @@ def _rule(findings: list[Finding]) -> Tree:
     finding = findings[0]
     # A viewer shows the rule's help beside each result, so the fix of one result could mislead for another.
     has_one_fix = all(each.fix == finding.fix for each in findings)
+    fix = finding.fix if has_one_fix else "The message of each result has its fix."
     return {
         "id": finding.id,
         "name": finding.kind,
         "shortDescription": _message(finding.title),
         "fullDescription": _message(finding.why or finding.title),
-        "help": _message(finding.fix if has_one_fix else "The message of each result has its fix."),
+        "help": _message(f"{fix} For examples, run: {explain_command(finding, finding.kind)}"),
     }
 
 

@@ -9,8 +9,9 @@ from typing import Final, NamedTuple
 from trinamo.base.text import printable
 from trinamo.findings.bugs import Group
 from trinamo.findings.closing import closing_notes
-from trinamo.findings.details import Row, named, rows_of, simulation_hint
+from trinamo.findings.details import Row, named, rows_of
 from trinamo.findings.model import Step
+from trinamo.findings.pointers import explain_command
 
 WIDTH: Final = 100
 LISTED_MAX: Final = 10  # tests or lines under a finding
@@ -98,8 +99,7 @@ def _fitted(bugs: Sequence[Group], html_flag: str, room: int) -> list[Printed]:
     hint = f"{html_flag} writes all details." if html_flag else "The HTML report has all details."
     if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
         hint += printable(f' To accept a finding, put a comment such as "{comment}" above its line.')
-    simulation = {simulation_hint(bug) for bug in bugs} - {""}
-    return [*lines, Printed(""), *map(Printed, simulation), Printed(hint)]
+    return [*lines, Printed(""), Printed(hint)]
 
 
 def _in_full(bugs: Sequence[Group]) -> Iterator[Printed]:
@@ -126,7 +126,6 @@ def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
 
 
 def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
-    also_at: dict[str, Group] = {}
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
         # The fixes of one kind can differ, as for a race on a number and a race on a set.
@@ -136,6 +135,7 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
         explanation = " ".join([f"{kind}:", *shared])
         yield Printed("")
         yield from (Printed(line, True) for line in textwrap.wrap(printable(explanation), _SHORT_WIDTH))
+        yield Printed(printable(f"  more: {explain_command(of_kind[0].first, kind)}"))
         for bug in of_kind:
             if bug.first.confirmed:
                 yield from map(Printed, _in_short(bug, outcome_lines))
@@ -148,10 +148,6 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
                 earliest = fixed_at.setdefault(bug.first.fix, bug)
                 fix = bug.first.fix if earliest is bug else f"as for {earliest.place}"
                 yield from map(Printed, _cut("    fix:      ", fix, None))
-            for other in bug.other_kinds:
-                earliest = also_at.setdefault(other.fix, bug)
-                fix = other.fix if earliest is bug else f"as for {earliest.place}"
-                yield from map(Printed, _cut("    also:     ", f"[{other.kind}] {fix}", None))
 
 
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:

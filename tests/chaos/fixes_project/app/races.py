@@ -21,24 +21,13 @@ from app.common import (
 from transact import retry_conflicts, transact
 
 
-def _update_once(table, pk, check, expression, condition, names=None, **values):
-    """Send an update with a request ID, and start over until it succeeds or `check` rejects the item."""
-    request_id = new_id()
-    with_id = "SET request_id = :id" + (
-        f", {expression[4:]}" if expression[:3] == "SET" else f" {expression}"
-    )
-    request = change(pk, with_id, condition, id=request_id, **values)
+def _update_in_place(table, pk, expression, condition, names=None, **values):
+    request = change(pk, expression, condition, **values)
     request |= {"ExpressionAttributeNames": names} if names else {}
-    for _ in attempts():
-        with suppress(errors.ConditionalCheckFailedException):
-            retry_conflicts(lambda: table.update_item(**request))
-            return
-        item = table.get_item(**consistent(pk)).get("Item")
-        if item and item.get("request_id") == request_id:
-            return
-        if not check(item):
-            raise Refused
-    raise TimeoutError
+    try:
+        retry_conflicts(lambda: table.update_item(**request))
+    except errors.ConditionalCheckFailedException:
+        raise Refused from None
 
 
 def withdraw(table, account, cents):
@@ -101,11 +90,8 @@ def add_label(table, photo, label):
 
 
 def add_one_label(table, photo, label):
-    def check(item):
-        return _has_room(item["labels"], label)
-
     has_room = "attribute_not_exists(labels) OR contains(labels, :label) OR size(labels) < :most"
-    _update_once(table, photo, check, "ADD labels :new", has_room, new={label}, label=label, most=20)
+    _update_in_place(table, photo, "ADD labels :new", has_room, new={label}, label=label, most=20)
 
 
 def attend(table, party, guest):
@@ -117,15 +103,12 @@ def attend(table, party, guest):
 
 
 def attend_in_place(table, party, guest):
-    def check(item):
-        return guest not in item["guests"] and len(item["guests"]) < 20
-
     append, is_new = (
         "SET guests = list_append(guests, :new)",
         "NOT contains(guests, :guest) AND size(guests) < :most",
     )
     try:
-        _update_once(table, party, check, append, is_new, new=[guest], guest=guest, most=20)
+        _update_in_place(table, party, append, is_new, new=[guest], guest=guest, most=20)
     except Refused:
         if guest not in table.get_item(**consistent(party))["Item"]["guests"]:
             raise
@@ -148,12 +131,9 @@ def rate(table, film, user, stars):
 
 
 def rate_with_one_key(table, film, user, stars):
-    def check(item):
-        return _has_room(item["ratings"], user)
-
     has_room = "attribute_exists(ratings.#user) OR size(ratings) < :most"
-    _update_once(
-        table, film, check, "SET ratings.#user = :stars", has_room, {"#user": user}, stars=stars, most=20
+    _update_in_place(
+        table, film, "SET ratings.#user = :stars", has_room, {"#user": user}, stars=stars, most=20
     )
 
 
@@ -176,7 +156,7 @@ def retitle(table, post, title):
 
 
 def retitle_in_place(table, post, title):
-    _update_once(table, post, bool, "SET title = :title", "attribute_exists(pk)", title=title)
+    _update_in_place(table, post, "SET title = :title", "attribute_exists(pk)", title=title)
 
 
 def pin(table, note):
@@ -186,7 +166,12 @@ def pin(table, note):
 
 
 def pin_if_it_exists(table, note):
-    _update_once(table, note, bool, "SET pinned = :yes", "attribute_exists(pk)", yes=True)
+    request_id, expression = new_id(), "SET pinned = :yes, request_id = :id"
+    try:
+        _update_in_place(table, note, expression, "attribute_exists(pk)", yes=True, id=request_id)
+    except Refused:
+        if table.get_item(**consistent(note)).get("Item", {}).get("request_id") != request_id:
+            raise
 
 
 def discard(table, note):
@@ -216,22 +201,16 @@ def take_lease(table, name, owner):
 
 
 def take_lease_if_free(table, name, owner):
-    request_id = new_id()
-    for _ in attempts():
-        now = int(time.time())
-        with suppress(errors.ConditionalCheckFailedException):
-            table.put_item(
-                Item=key(name) | {"owner": owner, "ends": now + 3600, "request_id": request_id},
-                ConditionExpression="attribute_not_exists(pk) OR ends <= :now",
-                ExpressionAttributeValues={":now": now},
-            )
-            return
-        lease = table.get_item(**consistent(name)).get("Item")
-        if lease and lease.get("request_id") == request_id:
-            return
-        if lease and lease["ends"] > time.time():
-            raise Refused
-    raise TimeoutError
+    request_id, now = new_id(), int(time.time())
+    try:
+        table.put_item(
+            Item=key(name) | {"owner": owner, "ends": now + 3600, "request_id": request_id},
+            ConditionExpression="attribute_not_exists(pk) OR ends <= :now",
+            ExpressionAttributeValues={":now": now},
+        )
+    except errors.ConditionalCheckFailedException:
+        if table.get_item(**consistent(name)).get("Item", {}).get("request_id") != request_id:
+            raise Refused from None
 
 
 def earn(table, account, points):

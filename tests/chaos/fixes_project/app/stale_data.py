@@ -5,6 +5,7 @@ import time
 from app.common import (
     IF_NEW,
     Refused,
+    attempts,
     change,
     consistent,
     db,
@@ -69,6 +70,33 @@ def invite_with_a_counter(table, invitation, email):
         raise Refused
     if not result:
         retry_conflicts(lambda: table.put_item(Item=item))
+
+
+def welcome(table, email):
+    for user in table.query(**with_email(email), Limit=1)["Items"]:
+        if user["phase"] == "new":
+            table.update_item(**change(user["pk"], "SET phase = :known", known="known"))
+            table.put_item(Item=key(user["pk"], "gift"))
+            return True
+    return False
+
+
+def welcome_with_a_lock(table, email):
+    for user in table.query(**with_email(email), Limit=1)["Items"]:
+        pk, is_same = user["pk"], "phase = :new AND email = :email"
+        for _ in attempts():
+            if (user.get("email"), user.get("phase")) != (email, "new"):
+                return False
+            known = update(table, pk, "SET phase = :known", is_same, known="known", new="new", email=email)
+            if transact(db, [known, put(table, key(pk, "gift"))]):
+                return True
+            user = table.get_item(**consistent(pk)).get("Item", {})
+        raise TimeoutError
+    return False
+
+
+def block(table, user):
+    table.update_item(**change(user, "SET phase = :blocked", "attribute_exists(pk)", blocked="blocked"))
 
 
 def subscribe(table, user, email):

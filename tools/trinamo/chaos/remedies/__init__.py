@@ -1,6 +1,6 @@
 """Chooses the fix that fits a verdict. The choice never changes the verdict.
 
-    choice    the fix for each kind of finding, and the cases that the manual lists
+    choice    the fix for each kind of finding
     races     for a write that depends on a read
     changes   how such a write changes its item
     retries   for a write that is sent again
@@ -9,7 +9,7 @@
 A special remedy needs evidence that it applies. Without that, the fix is the general one, which is always correct.
 The texts are in `findings/fixes.py`. Of its sibling packages it may import `pages`, `races` and `records`.
 
-A fix has at most four sentences. For a race, the call also runs twice in a row, which shows whether it has a check, and
+A fix has about two sentences. For a race, the call also runs twice in a row, which shows whether it has a check, and
 whether it adds to a value. No test shows intent: a plain create and a lease send the same requests. So such programs share a
 case, and its text has a condition that the reader can check.
 
