@@ -1,6 +1,6 @@
 """The lines `expected` and `actual` of a finding show the same items, and where they differ."""
 
-from uuid import UUID
+from uuid import NAMESPACE_URL, uuid5
 
 import pytest
 from boto3.dynamodb.types import TypeSerializer
@@ -13,13 +13,13 @@ from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 
 TABLE = TableAddress(account="123456789012", region="us-east-1", name="shop")
-ONE, TWO = (str(UUID(int=each)) for each in (1, 2))
+ONE, TWO, THREE = (str(uuid5(NAMESPACE_URL, each)) for each in "123")
 LONG = "word " * 100
 
 
 def contrasted(expected, actual, random=()):
     noise = Noise()
-    noise.values = {("tables", "shop", name) for name in random}
+    noise.values = {("tables", "shop", *name.split("/")) for name in random}
     runs = (
         Run([Request(Address(Site((), "PutItem")), Sender(), {}, (), changes=each)])
         for each in (expected, actual)
@@ -46,9 +46,9 @@ def changes(*items):
     ],
     ids=["number", "list", "map", "string"],
 )
-def test_a_long_item_shows_its_key_and_the_part_that_differs(expected, actual, shown):
+def test_a_long_item_shows_the_part_that_differs_and_then_its_key(expected, actual, shown):
     lines = contrasted(*(changes({"pk": "a", "text": LONG, "last": each}) for each in (expected, actual)))
-    assert lines == tuple((f"shop: {{'pk': 'a', 'last': {each}, ...}}",) for each in shown)
+    assert lines == tuple((f"shop: {{'last': {each}, 'pk': 'a', ...}}",) for each in shown)
 
 
 def test_expected_items_get_the_generated_values_of_the_actual_ones_and_keep_all_others():
@@ -79,14 +79,46 @@ def test_items_with_different_keys_keep_their_own_values():
     assert ONE in expected[0]
 
 
-def test_the_equal_end_of_a_long_list_is_left_out():
+def test_the_equal_entries_of_a_long_list_are_counted():
     expected, _ = contrasted(*(changes({"pk": "a", "slots": [first] + ["free"] * 40}) for first in "xy"))
-    assert expected == ("shop: {'pk': 'a', 'slots': ['x', ...]}",)
+    assert expected == ("shop: {'slots': [(40 equal entries), 'x'], 'pk': 'a'}",)
 
 
-def test_an_item_that_only_one_outcome_has_shows_its_key_first():
-    expected, _ = contrasted(changes({"text": LONG, "sk": "b", "pk": "a"}), changes())
-    assert expected[0].startswith("shop: {'pk': 'a', 'sk': 'b', 'text': 'word")
+def test_a_list_that_loses_an_entry_does_not_look_reordered():
+    ann, bob = ({"user": name, "note": "n" * 90} for name in ("Ann", "Bob"))
+    lines = contrasted(*(changes({"pk": "a", "seats": each}) for each in ([bob, ann], [ann])))
+    assert lines == tuple(
+        (f"shop: {{'seats': [(1 equal entry){rest}], 'pk': 'a'}}",) for rest in (f", {bob}", "")
+    )
+
+
+def test_a_lost_entry_does_not_get_the_id_of_another():
+    lost, kept = {"id": ONE, "by": "Bob"}, {"id": TWO, "by": "Ann"}
+    runs = (changes({"pk": "a", "seats": each}) for each in ([lost, kept | {"id": THREE}], [kept]))
+    assert contrasted(*runs, ["seats/id"])[0] == (f"shop: {{'pk': 'a', 'seats': {[lost, kept]}}}",)
+
+
+def test_a_long_key_does_not_hide_what_a_new_item_stores():
+    item = {"pk": "p" * 90, "sk": "s" * 90, "text": LONG, "name": "Ann"}
+    [line], _ = contrasted(changes(item), changes())
+    assert line.startswith("shop: {'name': 'Ann', 'text': 'word")
+    assert line.endswith(f"..., 'pk': '{item['pk']}', 'sk': '{item['sk']}'}}")
+
+
+def test_an_item_that_only_one_outcome_changes_shows_that_change():
+    item = {"pk": "a", "text": LONG, "status": "open"}
+    [(id_, (_, before))], [(_, after)] = changes(item).items(), changes(item | {"status": "filled"}).values()
+    assert contrasted({}, {id_: (before, after)})[1] == ("shop: {'status': 'filled', 'pk': 'a', ...}",)
+
+
+@pytest.mark.parametrize("has_id", [True, False])
+def test_a_generated_id_is_the_same_in_all_keys_and_items(has_id):
+    def outcome(*ids):
+        tickets = ({"pk": f"TICKET#{each}"} | ({"id": each} if has_id else {}) for each in ids)
+        return changes({"pk": "last", "sk": "-", "link": f"/tickets/{ids[-1]}"}, *tickets)
+
+    expected, actual = contrasted(outcome(ONE), outcome(TWO, THREE), ["pk", "id", "link"])
+    assert expected == (actual[0], actual[2])
 
 
 @pytest.mark.parametrize(
@@ -110,3 +142,8 @@ def test_items_that_differ_only_by_chance_come_last():
     runs = (changes({"pk": "a", "zip": "x" * n}, {"pk": "b", "count": str(n)}) for n in (2, 1))
     expected, actual = contrasted(*runs, ["zip"])
     assert ("'count': '2'" in expected[0], "'count': '1'" in actual[0]) == (True, True)
+
+
+def test_a_value_that_both_outcomes_have_is_not_generated():
+    runs = (changes({"pk": "a", "owner": ONE, "editor": each}) for each in (ONE, TWO))
+    assert f"'owner': '{ONE}'" in contrasted(*runs, ["owner", "editor"])[0][0]
