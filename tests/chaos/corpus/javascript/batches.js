@@ -70,3 +70,17 @@ export class Basket {
 export async function readMissingItemsOnce(owner) {
   return prices(await db.batchGet({ RequestItems: keys(owner) }));
 }
+
+export async function readOneItemOnce(owner) {
+  return prices(await db.batchGet({ RequestItems: keys(owner) }));
+}
+
+export async function readOneItemUntilDone(owner) {
+  let total = 0;
+  for (let unprocessed = keys(owner); Object.keys(unprocessed).length; ) {
+    const response = await db.batchGet({ RequestItems: unprocessed });
+    total += prices(response);
+    unprocessed = response.UnprocessedKeys;
+  }
+  return total;
+}

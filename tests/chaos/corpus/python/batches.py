@@ -72,3 +72,15 @@ class Basket:
 
 def read_missing_items_once(owner):
     return _prices(db.batch_get_item(RequestItems=_keys(owner)))
+
+
+def read_one_item_once(owner):
+    return _prices(db.batch_get_item(RequestItems=_keys(owner)))
+
+
+def read_one_item_until_done(owner):
+    total, unprocessed = 0, _keys(owner)
+    while unprocessed:
+        response = db.batch_get_item(RequestItems=unprocessed)
+        total, unprocessed = total + _prices(response), response["UnprocessedKeys"]
+    return total
