@@ -110,7 +110,7 @@ def cache():
 
 def pytest_runtest_logreport(report):
     if report.when == "call":
-        uploads.submit(lambda: batcher.send("result")).result()
+        uploads.submit(lambda: batcher.send(report.outcome)).result()
 
 def pytest_sessionfinish():
     faulthandler.dump_traceback_later(60, exit=True)
@@ -167,10 +167,10 @@ def test_no_flush_sends_the_events_of_repeats(suite):
     assert (received["tracked"], received["sold"]) == (1, executions), output
 
 
-@pytest.mark.parametrize("message", ["result", "finished"])
-def test_a_reporter_uploads_and_a_final_flush_returns(suite, message):
+def test_a_reporter_uploads_and_a_final_flush_returns(suite):
     _, output, received, executions = suite
-    assert received[message] == executions, output
+    assert (received["passed"], received["finished"]) == (executions, executions), output
+    assert received["failed"] == (executions == 1), output  # `trinamo run` reports the race itself
 
 
 def test_each_contact_that_may_leak_is_named_once(suite):

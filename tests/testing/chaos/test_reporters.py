@@ -1,6 +1,7 @@
 """The plugins that report pytest's results see a finding as an ordinary failure."""
 
 import json
+import re
 
 import pytest
 
@@ -61,3 +62,39 @@ def test_the_sarif_file_of_a_crashed_run_claims_no_success(tmp_path):
     (invocation,) = json.loads((tmp_path / "found.sarif").read_text())["runs"][0]["invocations"]
     assert not invocation["executionSuccessful"]
     assert "internal error" in str(invocation)
+
+
+CLIENT = """
+import atexit
+results, is_open = [], True
+
+@atexit.register
+def close():
+    global is_open
+    with open("uploaded.txt", "a") as file:
+        file.writelines(results)
+    is_open = False
+
+def record(line):
+    if is_open:
+        results.append(line)
+    else:
+        print("too late:", line)
+"""
+UPLOADER = """
+import client
+
+def pytest_runtest_logreport(report):
+    if report.when == "call":
+        client.record(f"{report.head_line} {report.outcome};")
+"""
+
+
+def test_a_reporter_gets_each_result_before_an_exit_handler_closes_its_client(tmp_path):
+    tests = TEST + "def test_nothing(): pass"
+    write(tmp_path, {"app.py": APP, "test_app.py": tests, "client.py": CLIENT, "conftest.py": UPLOADER})
+    output = pytest_run(tmp_path, "--trinamo", "--dynamodb-chaos-only=race")
+    uploaded = (tmp_path / "uploaded.txt").read_text()
+    assert uploaded == "test_nothing passed;test_like passed;", output
+    assert re.findall("too late: (.*)", output) == ["test_like failed;"], output
+    assert "1 failed, 1 passed" in output

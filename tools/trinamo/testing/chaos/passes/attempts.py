@@ -4,6 +4,7 @@ pytest runs a phase, and reports it at once through the test's hooks. So each ph
 keeps the calls that report. `publish` makes these calls later. Those of a hidden run are never made.
 """
 
+from collections.abc import Collection, Iterable
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Final
 
@@ -72,6 +73,8 @@ class ItemAttempts:
         self._properties = list(item.user_properties)
         self._count = 0
         self._is_set_up = False
+        self._told: Collection[object] = ()
+        """The functions that have had the held reports before all other hooks."""
 
     @property
     def repeats(self) -> int:
@@ -134,5 +137,24 @@ class ItemAttempts:
             is_of_phase = name == _HELD[0] and arguments["report"] is of_phase
             if is_of_phase and self.diverted is not None:
                 self.diverted.append(of_phase)
+            elif name == _HELD[0] and self._told:
+                self._publish_late(arguments["report"])
             else:
                 getattr(self._item.ihook, name)(**arguments)
+
+    def publish_early(self, outcomes: Iterable[PhaseOutcome], reporters: Collection[object]) -> None:
+        """Pass held reports to some hooks now. These get a report again only if a finding fails it."""
+        self._told = reporters
+        for report in (each for outcome in outcomes for each in outcome.reports):
+            self._log(report, to_told=True)
+
+    def _publish_late(self, report: pytest.TestReport) -> None:
+        outcome = report.outcome
+        self._log(report, to_told=False)
+        if report.outcome != outcome:
+            self._log(report, to_told=True)
+
+    def _log(self, report: pytest.TestReport, *, to_told: bool) -> None:
+        manager, hooks = self._item.config.pluginmanager, self._item.ihook.pytest_runtest_logreport
+        chosen = {each.plugin for each in hooks.get_hookimpls() if (each.function in self._told) == to_told}
+        manager.subset_hook_caller(_HELD[0], manager.get_plugins() - chosen)(report=report)
