@@ -5,6 +5,7 @@ import sys
 import pytest
 
 from cli.test_run_chaos import Project
+from trinamo.cli.run.chaos.runner_flags import with_configured_flags
 from trinamo.cli.run.chaos.serial_runners import may_be_parallel
 
 pytestmark = pytest.mark.slow
@@ -133,6 +134,12 @@ def test_go_flags_in_the_environment_can_make_a_run_serial(tmp_path, monkeypatch
     assert (result.returncode, "no verdict" in result.stderr) == (status, bool(status)), result.stderr
 
 
+def test_overlapping_tests_get_no_verdict_if_a_file_configures_their_runner(tmp_path):
+    (tmp_path / "gradle.properties").write_text("org.gradle.parallel=true")
+    result = chaos_under("gradlew", tmp_path, "ssrrere", "ssreerr")
+    assert (result.returncode, "no verdict" in result.stderr) == (1, True), result.stderr
+
+
 @pytest.mark.parametrize("runner", ["mvnw", "check"])
 def test_the_threads_of_a_test_under_a_serial_or_unknown_runner_keep_the_verdict(tmp_path, runner):
     result = chaos_under(runner, tmp_path, "ssrrere", "ssreerr")
@@ -180,7 +187,7 @@ def forks_in_profile(head):
             False,
         ),
         ("go test ./...", {"a_test.go": "// t.Parallel() is flaky", ".cache/b_test.go": ""}, True),
-        ("go test -cpu 1 ./...", {"a_test.go": "t.Parallel()"}, True),
+        ("go test -cpu 1 ./...", {"a_test.go": "t.Parallel()"}, False),
         (
             "mvn test -Da.parallel.enabled=false",
             {"junit-platform.properties": "a.parallel.enabled=true"},
@@ -239,3 +246,56 @@ def test_the_settings_of_a_runner_show_whether_it_is_serial(tmp_path, command, f
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     assert may_be_parallel(command.split(), tmp_path) != is_serial
+
+
+PROPERTIES, CONFIG = "app/gradle.properties", "app/.mvn/maven.config"
+PARALLEL_GRADLE = {PROPERTIES: "org.gradle.parallel=true"}
+SERIAL_GO = {"app/a_test.go": "t.Parallel()", "goenv": "GOPROXY=off\nGOFLAGS=-count=1 -parallel=1\n"}
+
+
+@pytest.mark.parametrize(
+    ("command", "files", "variables", "is_serial"),
+    [
+        ("gradle test", PARALLEL_GRADLE, {}, False),
+        ("gradle test", {PROPERTIES: "a=b\r\n  org.gradle.parallel : TRUE \r\n"}, {}, False),
+        ("gradle test", {PROPERTIES: "#org.gradle.parallel=true\n! org.gradle.parallel=true"}, {}, True),
+        ("gradle test", {PROPERTIES: "org.gradle.configuration-cache=true"}, {}, False),
+        ("gradle test", {PROPERTIES: "org.gradle.configuration-cache.parallel=true"}, {}, True),
+        ("gradle test", {PROPERTIES: "org.gradle.parallel=true\norg.gradle.workers.max=1"}, {}, True),
+        ("gradle test --max-workers=4 --parallel", {PROPERTIES: "org.gradle.workers.max=1"}, {}, False),
+        ("gradle test", {"settings.gradle": "", "gradle.properties": "org.gradle.parallel=true"}, {}, False),
+        ("gradle test", {"home/gradle.properties": "org.gradle.parallel=true"}, {}, False),
+        ("gradle test", PARALLEL_GRADLE | {"home/gradle.properties": "org.gradle.parallel=false"}, {}, True),
+        ("gradle test", {}, {"GRADLE_OPTS": "-Xmx1g -Dorg.gradle.parallel=true"}, False),
+        ("gradle test -Dorg.gradle.parallel=true", {}, {}, False),
+        ("gradle test -Dorg.gradle.parallel=false", PARALLEL_GRADLE, {}, True),
+        ("gradle test --no-parallel", PARALLEL_GRADLE, {}, True),
+        ("gradle test --no-parallel --configuration-cache", {}, {}, False),
+        (
+            "gradle test --no-configuration-cache",
+            {PROPERTIES: "org.gradle.configuration-cache=true"},
+            {},
+            True,
+        ),
+        ("mvn test", PARALLEL_GRADLE, {}, True),
+        ("mvn test", {CONFIG: "-B -T 4"}, {}, False),
+        ("mvn test", {CONFIG: "--threads\n1C\n"}, {}, False),
+        ("mvn test", {CONFIG: "# -T 4\n-B"}, {}, True),
+        ("mvn test", {".mvn/maven.config": "-T4"}, {}, False),
+        ("mvn test -T 1", {CONFIG: "-T 4"}, {}, True),
+        ("mvn test", {CONFIG: "-DforkCount=1", "app/pom.xml": "<forkCount>2</forkCount>"}, {}, True),
+        ("mvn test", {}, {"MAVEN_ARGS": "-B -T 2"}, False),
+        ("go test ./...", SERIAL_GO, {}, True),
+        ("go test ./...", SERIAL_GO, {"GOFLAGS": "-count=1"}, False),
+        ("go test -parallel 4 ./...", SERIAL_GO, {}, False),
+    ],
+)
+def test_a_runner_has_the_flags_of_its_files_and_variables_unless_the_command_overrides_them(
+    tmp_path, command, files, variables, is_serial
+):
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_bytes(text.encode())
+    environment = {"GOENV": str(tmp_path / "goenv"), "GRADLE_USER_HOME": str(tmp_path / "home"), **variables}
+    arguments = with_configured_flags(command.split(), environment, tmp_path / "app")
+    assert may_be_parallel(arguments, tmp_path / "app") != is_serial

@@ -37,7 +37,7 @@ The files are:
     handover          lets pytest examine its calls itself
     calls             lets another adapter repeat single calls
     reruns            reruns whole tests, as `trinamo.repeats.reruns` asks
-    overlap           whether tests have overlapped, unless `serial_runners` rules that out with `go_packages`
+    overlap           whether tests have overlapped, unless `serial_runners` rules that out with `runner_flags` and `go_packages`
     failures          why a hidden execution has failed
     reports           keeps the ordinary execution's reports, by `file_listing` and `report_formats`
     scratch_files     removes the temporary files that only hidden executions have made
