@@ -14,6 +14,7 @@ from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.partition.messages.history import Fill
 from trinamo.server.config import Config
+from trinamo.server.control.past_items import NEAR_MAX
 from trinamo.server.service.control_api import routes_of
 
 
@@ -118,6 +119,27 @@ async def test_the_times_of_changes_lead_to_each_version_of_an_item(autojump_clo
         of_table = (await get(db, "changes", table="tab"))["changes"]
         assert sorted({round((time - times[0]) / 100) for time in of_table}) == [0, 1, 2, 3]
         assert len((await get(db, "changes", table="tab", since=db.now - 50))["changes"]) == 1
+
+
+@pytest.mark.slow
+async def test_every_change_is_reached_in_a_long_window_and_a_burst_changes_no_item_twice(autojump_clock):
+    async with database(partitions=2) as db:
+        await db.create()
+        await db.recover()
+        await db.advance(86_400)
+        for number in range(NEAR_MAX + 20):
+            await db.advance(0.01)
+            await db.put("a", g=str(number))
+        for pk in "bc":
+            await db.advance(0.01)
+            await db.put(pk)
+        await db.advance(1)
+        shown = await get(db, "changes", table="tab")
+        assert (shown["burst"], shown["last"]) == (shown["changes"][-3], shown["changes"][-1])
+        for query, count in ({}, NEAR_MAX + 22), ({"key": json.dumps({"pk": {"S": "a"}})}, NEAR_MAX + 20):
+            last = (await get(db, "changes", table="tab", **query))["changes"]
+            assert len(last) < count
+            assert len((await get(db, "changes", table="tab", at=last[1], **query))["changes"]) == count
 
 
 async def test_a_wrong_question_about_the_past_gets_one_line(autojump_clock):

@@ -41,6 +41,26 @@ class ReadChangeTimes(PartitionRequest[ChangeTimes]):
 
 
 @immutable
+class Changes(Message):
+    """For each version its time and the CRC-32 of its key, which is enough to notice an item that changes again."""
+
+    WIRE = "history.changes"
+    rows: tuple[tuple[int, int], ...]
+
+
+@immutable
+class ReadChanges(PartitionRequest[Changes]):
+    """Read the first or the `last` `count` versions in the period [start_us, end_us). The `key` b"" means all items."""
+
+    WIRE = "history.read_changes"
+    key: bytes
+    start_us: int
+    end_us: int
+    count: int
+    last: bool
+
+
+@immutable
 class RaiseClock(WholePartitionRequest[Done]):
     """Make all later hybrid timestamps of the partition greater than `time_us`."""
 

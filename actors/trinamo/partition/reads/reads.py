@@ -13,8 +13,10 @@ from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.messages.changed_keys import ReadChangedKeys
 from trinamo.partition.messages.feed import Cursors, FeedRows, ReadCursors, ReadFeed
 from trinamo.partition.messages.history import (
+    Changes,
     ChangeTimes,
     HistoryState,
+    ReadChanges,
     ReadChangeTimes,
     ReadHistoryState,
     ReadPast,
@@ -72,6 +74,7 @@ ReadRequest = (
     | ReadPast
     | ReadHistoryState
     | ReadChangeTimes
+    | ReadChanges
     | ReadStamped
     | ReadChangedKeys
 )
@@ -143,6 +146,11 @@ class Reads:
                 return ChangeTimes(
                     tuple(state.history.first_times(request.start_us, request.step_us, request.count))
                 )
+            case ReadChanges():
+                changes = state.history.changes(
+                    request.key, request.start_us, request.end_us, reverse=request.last
+                )
+                return Changes(tuple(islice(changes, request.count)))
             case ReadStamped():
                 return read_stamped(state, request.start, self.rows_max())
             case ReadHistoryState():

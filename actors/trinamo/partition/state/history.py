@@ -13,6 +13,7 @@ The time of a change is the hybrid timestamp of its log entry, or the commit tim
 """
 
 import struct
+import zlib
 from collections.abc import Iterator
 from itertools import chain
 from typing import Final, NamedTuple
@@ -84,6 +85,20 @@ class History:
             time_us = int.from_bytes(row[0][prefix : prefix + TIME_SIZE])
             yield time_us
             start_us += ((time_us - start_us) // step_us + 1) * step_us
+
+    def changes(self, key: bytes, start_us: int, end_us: int, *, reverse: bool) -> Iterator[tuple[int, int]]:
+        """Yield the time and the key's CRC-32 of each version in [start_us, end_us). The key b"" means all items."""
+        if key:
+            for version in self.versions(
+                version_key(key, start_us), version_key(key, end_us), reverse=reverse
+            ):
+                yield version.time_us, zlib.crc32(key)
+            return
+        prefix = len(self._reader.prefix(Kind.AGE))
+        for found, _ in self._reader.scan(
+            Kind.AGE, age_key(b"", start_us), age_key(b"", end_us), reverse=reverse
+        ):
+            yield int.from_bytes(found[prefix : prefix + TIME_SIZE]), zlib.crc32(found[prefix + TIME_SIZE :])
 
     def oldest(self) -> Iterator[tuple[bytes, int, int]]:
         """Iterate over the key, the time and the bytes of all versions, from the oldest on."""

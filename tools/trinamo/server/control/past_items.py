@@ -7,6 +7,8 @@ import math
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, Final
 
 import orjson
@@ -26,7 +28,7 @@ from trinamo.model.tables.specs import TableAddress, table_address
 from trinamo.model.values.items import decode_item
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
-from trinamo.partition.messages.history import ReadChangeTimes
+from trinamo.partition.messages.history import ReadChanges, ReadChangeTimes
 from trinamo.partition.state.history import AFTER_VERSIONS
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.control.majority import majority_node
@@ -35,7 +37,9 @@ ITEMS_WANTED: Final = 100  # a page ends with the slice that gives it so many it
 SIZE_WANTED: Final = 1 << 20  # or so many bytes,
 SLICES_MAX: Final = 50  # or when so many slices were searched for differences
 INTERVALS: Final = 200  # into which `changes` divides its period
-ITEM_CHANGES_MAX: Final = 100
+NEAR_MAX: Final = 250  # changes that it lists exactly at the end, and on each side of `at`
+BURST_MAX: Final = 2_000  # changes
+BURST_GAP_US: Final = 1_000_000
 
 Query = Mapping[str, str]
 Authorize = Callable[[Signer, str, str, Tree], Awaitable[None]]
@@ -105,18 +109,48 @@ async def _show_past(cluster: LiveCluster, region: str, query: Query) -> Tree:
 
 async def _show_changes(cluster: LiveCluster, region: str, query: Query) -> Tree:
     """Return the window of a table, and the times at which it or one item has changed. Raises `BadControlRequest`."""
-    _check_names("changes", query, "since", "key")
+    _check_names("changes", query, "since", "key", "at")
     with _one_line():
         source = await _Source.find(await majority_node(cluster, will_write=False), region, query)
         earliest, latest, _ = source.window
         since = min(max(earliest, _time(query, "since", earliest)), latest)
         begin_us, end_us = source.timestamps_since(since)
-        if "key" in query:
-            times = await source.item_changes(source.key_range(query), begin_us, end_us)
-        else:
-            times = await source.table_changes(begin_us, end_us)
-    changes = sorted({live_node(cluster).router.timeline.wall_of(time) / 1e6 for time in times})
-    return {"earliest": earliest, "latest": latest, "changes": changes}
+        key = source.key_range(query)[0] if "key" in query else b""
+        near = partial(source.near_changes, key)
+        count = NEAR_MAX if "at" in query else BURST_MAX
+        last = await near(begin_us, end_us + 1, count, last=True)
+        exact = last[:NEAR_MAX]
+        if "at" in query:
+            at_us = source.timestamps_since(min(max(since, _time(query, "at", latest)), latest))[0]
+            exact += await near(begin_us, at_us, NEAR_MAX, last=True)
+            exact += await near(at_us, end_us + 1, NEAR_MAX, last=False)
+        times = [time for time, _ in exact] + ([] if key else await source.table_changes(begin_us, end_us))
+    timeline = live_node(cluster).router.timeline
+    shown: Tree = {
+        "earliest": earliest,
+        "latest": latest,
+        "changes": sorted({timeline.wall_of(time) / 1e6 for time in times}),
+        "last": timeline.wall_of(last[0][0]) / 1e6 if last else None,
+    }
+    if last and "at" not in query:
+        start = timeline.wall_of(_burst_start(last)) / 1e6
+        shown |= {"burst": start, "changes": sorted({*shown["changes"], start})}
+    return shown
+
+
+def _burst_start(changes: list[tuple[int, int]]) -> int:
+    """Return when the last burst of these changes began. They are the newest first.
+
+    A burst has no pause and changes no item twice, so undoing it loses no earlier version of an item.
+    """
+    start, seen = changes[0][0], set[int]()
+    for time, group in groupby(changes, itemgetter(0)):
+        keys = {key for _, key in group}
+        if start - time >= BURST_GAP_US or keys & seen:
+            break
+        start = time
+        seen |= keys
+    return start
 
 
 class _Source:
@@ -185,16 +219,17 @@ class _Source:
             for key, each in zip(keys, found, strict=True)
         ]
 
-    async def item_changes(self, key_range: tuple[bytes, bytes], begin_us: int, end_us: int) -> list[int]:
-        """Return the times of the latest changes of one item."""
-        times: list[int] = []
-        begin_us = max(begin_us, self._record.history_since_us or 0)
-        while len(times) < ITEM_CHANGES_MAX:
-            rows, _ = await self.past(times[-1] - 1 if times else end_us).read(*key_range)
-            if not rows or rows[0].changed_us <= begin_us:
-                break
-            times.append(rows[0].changed_us)
-        return times
+    async def near_changes(
+        self, key: bytes, begin_us: int, end_us: int, count: int, *, last: bool
+    ) -> list[tuple[int, int]]:
+        """Return the first changes of a period, or its `last` ones backward, as `ReadChanges` does for one partition."""
+        begin_us = max(begin_us, (self._record.history_since_us or 0) + 1)
+        rows: list[tuple[int, int]] = []
+        # The versions of an item stay behind in a split, so each partition may have some.
+        for route in self._record.partitions if begin_us < end_us else ():
+            request = ReadChanges(route.epoch, key, begin_us, end_us, count, last)
+            rows += (await self._node.router.call(route, request)).rows
+        return sorted(rows, reverse=last)[:count]
 
     async def table_changes(self, begin_us: int, end_us: int) -> list[int]:
         """Return the time of the first change in each of `INTERVALS` intervals that has one."""
