@@ -39,17 +39,18 @@ Outcome = bytes | ApiError | None
 
 
 class Subject(NamedTuple):
-    """What a request is about. `account` is empty if the request was refused before that was known."""
+    """What a request is about. `account` and `region` are empty if the request was refused before they were known."""
 
     account: str
     operation: str
     table: str
+    region: str = ""
 
 
 @lru_cache(ENTRIES_MAX)
-def _subject(account: str, operation: str, table: str) -> Subject:
+def _subject(account: str, operation: str, table: str, region: str) -> Subject:
     """Most requests have the same subject as an earlier one. `table` may be an ARN."""
-    return Subject(account, operation, table_address(table, "", "").name)
+    return Subject(account, operation, table_address(table, "", "").name, region)
 
 
 class Failure(NamedTuple):
@@ -84,7 +85,7 @@ class RequestLog:
 
     def __init__(self, clock: Clock, observe: Observe | None = None) -> None:
         self.durations = Durations()
-        self.begun = clock.monotonic()
+        self.begun = clock.wall()
         """Tells it from the log of an earlier process."""
         self.clock = clock
         self._observe = observe
@@ -183,18 +184,25 @@ class RequestLog:
             if number > after and account in (None, entry[2].account)
         ]
         dropped = max(0, first - 1 - after)
-        return {"now": started + now, "last": self._last, "dropped": dropped, "requests": new}
-
-    def last_accounts(self, count: int) -> list[str]:
-        """Return the accounts of the last requests, the oldest first."""
-        return [entry[2].account for entry in self._entries][len(self._entries) - count :]
+        return {
+            "log": self.begun,
+            "now": started + now,
+            "last": self._last,
+            "dropped": dropped,
+            "requests": new,
+        }
 
     def show_one(self, number: int, account: str | None = None) -> dict[str, Any] | None:
         """Return the request and the answer of one entry as JSON, None if they were not kept, or are not of this account."""
         bodies = self._bodies.get(number)
         if bodies is None or account not in (None, bodies.account):
             return None
-        return {"id": number, "request": _parse(bodies.request), "answer": _parse(bodies.answer)}
+        return {
+            "log": self.begun,
+            "id": number,
+            "request": _parse(bodies.request),
+            "answer": _parse(bodies.answer),
+        }
 
     def _tree(self, number: int, entry: Entry, clock_start: float) -> dict[str, Any]:
         started, ended, subject, failure, notes, receipt, advice_id, small, caller_header, sandbox_name = (
@@ -209,6 +217,8 @@ class RequestLog:
             "at": clock_start + started,
             "ms": round((ended - started) * 1000, 3),
             "operation": subject.operation,
+            "account": subject.account,
+            "region": subject.region,
             "table": subject.table,
             "index": index_text(parts),
             "key": key_text(parts, () if keys is None else [each.name for each in keys.attributes]),
@@ -230,7 +240,7 @@ def subject_of(request: ApiRequest) -> Subject:
     if type(table) is not str or len(table) > _NAME_SIZE_MAX:
         names = list({part.table.name: None for part in request.accesses if part.table is not None})
         table = ", ".join(names if len(names) <= _TABLES_MAX else [*names[:_TABLES_MAX], "…"])
-    return _subject(request.account, request.operation, table)
+    return _subject(request.account, request.operation, table, request.region)
 
 
 def refused_subject(request: HttpRequest) -> Subject:

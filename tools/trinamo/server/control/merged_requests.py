@@ -22,7 +22,6 @@ class _Fetched(NamedTuple):
     number: int
     node: NodeId
     log: float
-    account: str
     tree: Tree
 
 
@@ -43,10 +42,13 @@ class MergedRequests:
             now = await self._fetch()
         new = [each for each in self._fetched if each.number > after]
         return {
+            "log": self._log.begun,
             "now": now,
             "last": self._last,
             "dropped": max(0, self._last - after - len(new)),
-            "requests": [each.tree | {"id": each.number} for each in new if account in (None, each.account)],
+            "requests": [
+                each.tree | {"id": each.number} for each in new if account in (None, each.tree["account"])
+            ],
         }
 
     async def _fetch(self) -> float:
@@ -56,12 +58,10 @@ class MergedRequests:
         for log in logs:
             self._cursors[log["node"]] = log["log"], log["last"]
             self._last += log["dropped"]
-            new += [
-                (log, account, tree) for account, tree in zip(log["accounts"], log["requests"], strict=True)
-            ]
-        for log, account, tree in sorted(new, key=lambda each: each[2]["at"] + each[2]["ms"] / 1000):
+            new += [(log, tree) for tree in log["requests"]]
+        for log, tree in sorted(new, key=lambda each: each[1]["at"] + each[1]["ms"] / 1000):
             self._last += 1
-            self._fetched.append(_Fetched(self._last, log["node"], log["log"], account, tree))
+            self._fetched.append(_Fetched(self._last, log["node"], log["log"], tree))
         return float(logs[0]["now"])
 
     async def show_one(self, number: int, account: str | None) -> Tree:
@@ -76,13 +76,13 @@ class MergedRequests:
                 bodies = await self._processes.call(found.node, "bodies", **asked)
         except OperatingError:
             return {}
-        return {} if bodies is None else bodies | {"id": number}
+        return {} if bodies is None else bodies | {"log": self._log.begun, "id": number}
 
     async def _new_here(self, parameters: Tree) -> Tree:
         node, log = self._processes.node, self._log
         known, last = parameters["cursors"].get(node, (None, 0))
         shown = log.show(last if known == log.begun else 0)  # otherwise the process has started again
-        return shown | {"node": node, "log": log.begun, "accounts": log.last_accounts(len(shown["requests"]))}
+        return shown | {"node": node}
 
     async def _bodies_here(self, parameters: Tree) -> Tree | None:
         if parameters["log"] != self._log.begun:

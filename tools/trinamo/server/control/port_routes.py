@@ -102,7 +102,7 @@ def request_log_routes(
             show,
             Scope.OWN_ACCOUNT,
             respond=no_log,
-            summary="Lists the last 1,000 requests with their `key`, `index`, `units`, `test` and `lines`.",
+            summary="Lists the last 1,000 requests with their `account`, `region`, `key`, `index`, `units`, `test` and `lines`.",
         ),
         Route(
             "GET",
