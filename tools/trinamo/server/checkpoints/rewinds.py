@@ -46,6 +46,14 @@ class Rewinds:
         self._cluster = cluster
         self.marked = WeakSet[Saved]()
         """The saved states that have had a mark, in all runs and sandboxes. Several runs may use one account."""
+        self.counts: dict[str, int] = {}
+        """How often each table was reverted or rewound, by its ID. That ID stays, so the console needs this to notice."""
+
+    def count(self, table: TableRecord) -> None:
+        present = live_node(self._cluster).view.routes
+        if len(self.counts) > 2 * len(present):
+            self.counts = {id_: count for id_, count in self.counts.items() if id_ in present}
+        self.counts[table.table_id] = self.counts.get(table.table_id, 0) + 1
 
     async def rewind(
         self, table: TableRecord, keys: Collection[bytes], old: Rows, start: Mark, seen: Mark

@@ -38,6 +38,8 @@ class WallClock:
         self._cluster = cluster
         self._settled = settled
         self._changing = trio.Lock()  # a repeated attempt recognizes its effect by the offset
+        self.changes = 0
+        """How often it was advanced or set back, counted once the effects are visible."""
 
     def now(self) -> float:
         """Return the time of the nodes in seconds since 1970. While no node is alive, return the time of the machine."""
@@ -50,6 +52,14 @@ class WallClock:
     def offset_s(self) -> float:
         """By how many seconds the nodes are ahead of the machine. Raises `BadControlRequest` if no node is alive."""
         return best_informed_node(self._cluster).view.clock_offset_s
+
+    def last_set_back(self) -> Tree | None:
+        """Return the time to which users have last set the clock back, and its offset now. None if they never have."""
+        counters = best_informed_node(self._cluster).view.counters if self._cluster.nodes else None
+        if counters is None or not counters.clock_steps:
+            return None
+        timestamp, lead = counters.clock_steps[-1]
+        return {"to": (timestamp - lead) / 1e6, "offset_s": self.offset_s}
 
     async def advance(self, seconds: float) -> float:
         """Advance the clock of every node. Returns the new offset. In settled mode, also expires items and scales tables."""
@@ -78,6 +88,7 @@ class WallClock:
                 await everywhere(self._cluster, "scale")
             if any(node.config.throttling for node in self._cluster.nodes):
                 await everywhere(self._cluster, "adapt capacity")
+        self.changes += 1
         return offset_us / 1e6
 
     async def set_back(self) -> None:
@@ -94,6 +105,7 @@ class WallClock:
             return node.view.version
 
         await everywhere(self._cluster, "follow catalog", version=await self._change(commit, "set back"))
+        self.changes += 1
 
     async def _change(self, step: Step[T], done: str) -> T:
         async with self._changing:
