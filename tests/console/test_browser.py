@@ -219,7 +219,7 @@ def test_copied_code_sends_the_same_request(browser: Browser, server: Server) ->
         };
         return Object.fromEntries(Object.entries(LANGUAGES).map(([name, write]) => {
             const bytes = name === "AWS CLI" ? {} : { bytes: { B: "AAH/" } }; // whose versions differ in this
-            return [name, write("PutItem", { TableName: "code", Item: { id: { S: name }, ...values, ...bytes } })];
+            return [name, write("PutItem", { TableName: "code", Item: { id: { S: name }, ...values, ...bytes } }, presentPlace())];
         }));
         """
     )

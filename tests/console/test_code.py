@@ -33,12 +33,9 @@ def codes(browser: Browser, server: Server, parameters: Any, operation: str = "P
     browser.open(server.url)
     return browser.script(
         """
-        const { session } = await import("/console/session.js");
         const { LANGUAGES } = await import("/console/code.js");
-        const before = { ...session };
-        Object.assign(session, { region: arguments[2], account: arguments[2] });
-        const codes = Object.entries(LANGUAGES).map(([name, write]) => [name, write(arguments[0], JSON.parse(arguments[1]))]);
-        Object.assign(session, before);
+        const place = { region: arguments[2], account: arguments[2] };
+        const codes = Object.entries(LANGUAGES).map(([name, write]) => [name, write(arguments[0], JSON.parse(arguments[1]), place)]);
         return Object.fromEntries(codes);
         """,
         operation,

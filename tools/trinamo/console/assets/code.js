@@ -7,7 +7,6 @@ import { h } from "./dom.js";
 import { open } from "./dialogs.js";
 import { Call, toDocument } from "./documents.js";
 import { notice } from "./notices.js";
-import { session } from "./session.js";
 
 const snake = (name) => name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase();
 const kebab = (name) => snake(name).replaceAll("_", "-");
@@ -52,24 +51,24 @@ function literal(language, value, indent = "", before = 0, type = "") {
 }
 
 // The keys that select the account, or none if the program must have its own.
-const key = () => session.account || "any";
+const key = (place) => place.account || "any";
 const isOfStreams = (operation) => /(Streams?|ShardIterator|Records)$/.test(operation);
 const service = (operation) => (isOfStreams(operation) ? "dynamodbstreams" : "dynamodb");
 
-function boto3(operation, parameters) {
+function boto3(operation, parameters, place) {
   const member = ([name, value]) =>
     /^(?!(None|True|False)$)[A-Z][A-Za-z0-9]*$/.test(name)
       ? `    ${name}=${literal(BOTO3, value, "    ", name.length)},\n`
       : `    **${literal(BOTO3, { [name]: value }, "    ")},\n`;
   const members = Object.entries(parameters).map(member).join("");
   const bytes = members.includes("base64.") ? "import base64\n\n" : "";
-  const keys = session.secret ? "" : `    aws_access_key_id=${json(key())},\n    aws_secret_access_key="any",\n`;
+  const keys = place.secret ? "" : `    aws_access_key_id=${json(key(place))},\n    aws_secret_access_key="any",\n`;
   return `${bytes}import boto3
 
 dynamodb = boto3.client(
     "${service(operation)}",
     endpoint_url=${json(location.origin)},
-    region_name=${json(session.region)},
+    region_name=${json(place.region)},
 ${keys})
 response = dynamodb.${snake(operation)}(
 ${members})
@@ -77,12 +76,12 @@ print(response)
 `;
 }
 
-function javaScript(operation, parameters) {
+function javaScript(operation, parameters, place) {
   const [name, library] = isOfStreams(operation) ? ["DynamoDBStreams", "dynamodb-streams"] : ["DynamoDB", "dynamodb"];
-  const keys = session.secret ? "" : `  credentials: { accessKeyId: ${json(key())}, secretAccessKey: "any" },\n`;
+  const keys = place.secret ? "" : `  credentials: { accessKeyId: ${json(key(place))}, secretAccessKey: "any" },\n`;
   const client = `const client = new ${name}Client({
   endpoint: ${json(location.origin)},
-  region: ${json(session.region)},
+  region: ${json(place.region)},
 ${keys}});`;
   const native = toDocument(operation, parameters);
   if (!native) {
@@ -130,29 +129,29 @@ const hasBinary = (value) =>
   typeof value === "object" &&
   (typeof value.B === "string" || Array.isArray(value.BS) || Object.values(value).some(hasBinary));
 
-export function commandLine(operation, parameters) {
+export function commandLine(operation, parameters, place) {
   const option = ([name, value]) =>
     typeof value === "boolean"
       ? `--${value ? "" : "no-"}${kebab(name)}`
       : `--${kebab(name)} ${shellWord(typeof value === "string" ? value : json(value))}`;
   const members = Object.entries(parameters);
   const options = members.every(isOption) ? members.map(option) : [`--cli-input-json ${shellWord(json(parameters))}`];
-  const keys = session.secret ? "" : `AWS_ACCESS_KEY_ID=${shellWord(key())} AWS_SECRET_ACCESS_KEY=any `;
-  const target = `--endpoint-url ${shellWord(location.origin)} --region ${shellWord(session.region)}`;
+  const keys = place.secret ? "" : `AWS_ACCESS_KEY_ID=${shellWord(key(place))} AWS_SECRET_ACCESS_KEY=any `;
+  const target = `--endpoint-url ${shellWord(location.origin)} --region ${shellWord(place.region)}`;
   const note = hasBinary(parameters) ? "# Binary values need version 2 of the AWS CLI. Version 1 would store the base64 text itself.\n" : "";
   return `${note}${[`${keys}aws ${service(operation)} ${kebab(operation)}`, target, ...options].join(" \\\n  ")}\n`;
 }
 
-function client(operation, parameters) {
-  const account = session.account && !session.secret;
-  const keys = account ? `, credentials=Credentials(${json(key())}, "any")` : "";
+function client(operation, parameters, place) {
+  const account = place.account && !place.secret;
+  const keys = account ? `, credentials=Credentials(${json(key(place))}, "any")` : "";
   return `import asyncio
 
 from trinamo.client import ${account ? "Credentials, " : ""}connect
 
 
 async def main():
-    async with connect(${json(location.origin)}, region=${json(session.region)}${keys}) as db:
+    async with connect(${json(location.origin)}, region=${json(place.region)}${keys}) as db:
         response = await db.call(${json(operation)}, ${literal(PYTHON, parameters, "        ")})
         print(response)
 
@@ -161,16 +160,16 @@ asyncio.run(main())
 `;
 }
 
-// Each takes the name of an operation, which has only letters, and its parameters.
+// Each takes the name of an operation, which has only letters, its parameters, and the place that it goes to.
 export const LANGUAGES = { boto3: boto3, JavaScript: javaScript, "AWS CLI": commandLine, "trinamo.client": client };
 
-export function showCode(operation, parameters) {
+export function showCode(operation, parameters, place) {
   let language = localStorage.getItem("language") ?? "boto3";
   const code = h("pre.code", { tabindex: 0 });
   const choose = (name) => {
     language = name in LANGUAGES ? name : "boto3";
     localStorage.setItem("language", language);
-    code.textContent = LANGUAGES[language](operation, parameters);
+    code.textContent = LANGUAGES[language](operation, parameters, place);
     for (const tab of tabs.children) tab.setAttribute("aria-selected", tab.textContent === language);
   };
   const tabs = h(

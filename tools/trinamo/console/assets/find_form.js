@@ -100,6 +100,15 @@ export class FindForm {
     this.draw();
   }
 
+  // Takes a new description of the table, whose indexes a program may have changed.
+  update(table) {
+    const names = (described) => indexes(described).map((index) => index.IndexName).join();
+    const isChanged = names(table) !== names(this.table);
+    this.table = table;
+    if (!hasIndex(table, this.form.index)) Object.assign(this.form, emptyForm());
+    if (isChanged) this.draw();
+  }
+
   // The operation and the parameters that the form describes.
   request() {
     if (this.language === "form") return toRequest(this.table, this.form);

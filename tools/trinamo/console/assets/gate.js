@@ -11,6 +11,7 @@
 //     table, statement or backup    what an operation names
 //     keys        the keys of the items that may be written, or ALL_ITEMS
 
+import { noteWrite } from "./source.js";
 import { sendControl, sendOperation } from "./transport.js";
 import { attributeOf } from "./values.js";
 
@@ -67,7 +68,8 @@ class Writer {
     const items = [parameters, ...batched].flatMap((request) => request.Item ?? request.Key ?? []);
     const isOfTarget = tables.every((name) => name === table) && Statement === statement && BackupArn === backup;
     if (!isOfTarget || !items.every(this.#permitsItem)) throw new Error(`This ${operation} has another target than you chose.`);
-    return this.#send(operation, () => sendOperation(place, operation, parameters));
+    const note = () => /Item|Statement/.test(operation) && noteWrite(table);
+    return this.#send(operation, () => sendOperation(place, operation, parameters).finally(note));
   }
 
   // control("POST faults", { verb: "crash", node: "n1" })

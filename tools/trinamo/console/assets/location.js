@@ -20,6 +20,12 @@ export function writeParameters(pairs) {
   history.replaceState(null, "", location.hash.split("?")[0] + (query && `?${query}`));
 }
 
+// Replaces the path below a page, without drawing it again. Does nothing if the user has left that page.
+export function writePath(page, name) {
+  const { path, parameters } = readLocation();
+  if (path[0] === page) history.replaceState(null, "", `#/${page}/${encodeURIComponent(name)}${parameters.size ? `?${parameters}` : ""}`);
+}
+
 // The parameters that make a link lead to the account of a place, in its Region or another, also in another tab.
 export function namespaceParameters(place, region = place.region) {
   const hasAccount = !place.secret && /^\d{12}$/.test(place.account);

@@ -2,6 +2,7 @@
 
 import { view } from "./api.js";
 import { presentPlace, session } from "./session.js";
+import { noteStatus } from "./source.js";
 
 export const DEFAULT_ACCOUNT = "000000000000"; // of requests that name none
 export const SANDBOX_PREFIX = "000735"; // of their accounts
@@ -14,6 +15,7 @@ export async function readNamespace(cluster, place = presentPlace()) {
   const keys = `${place.account} ${place.secret}`;
   if (cluster || known.keys !== keys) {
     const status = cluster ?? (await view("cluster", "", place));
+    noteStatus(status);
     // The token belongs to no account, so only a signed request tells that of the keys.
     const signed = place.controlToken && place.secret && (await view("cluster", "", { ...place, controlToken: "" }).catch(() => null));
     const aliased = (status.tables ?? []).filter((table) => table.alias);

@@ -21,7 +21,7 @@ export const regionsPage = () => new RegionsPage().element;
 
 function exampleCommand() {
   const RegionName = session.region === "eu-west-1" ? "us-west-2" : "eu-west-1";
-  return commandLine("UpdateTable", { TableName: "orders", ReplicaUpdates: [{ Create: { RegionName } }] });
+  return commandLine("UpdateTable", { TableName: "orders", ReplicaUpdates: [{ Create: { RegionName } }] }, session);
 }
 
 class RegionsPage {

@@ -6,8 +6,12 @@ import { showCode } from "./code.js";
 import { open } from "./dialogs.js";
 import { checkbox } from "./fields.js";
 import { Grid } from "./grid.js";
+import { readLocation, writeParameters } from "./location.js";
+import { DEFAULT_ACCOUNT, hasUpstream } from "./namespace.js";
 import { showPermissions } from "./permissions.js";
 import { History, latency, milliseconds, throughput } from "./plots.js";
+import { presentPlace } from "./session.js";
+import { sourceWatch } from "./source.js";
 import { toJson } from "./values.js";
 
 const REFRESH = 1000;
@@ -15,6 +19,8 @@ const ROWS_MAX = 1000;
 const UNITS = "Consumed capacity units, including those of indexes";
 const NOT_KEPT =
   "Bodies are kept only while the console is open. Send the request again to see the request and its response.";
+const RESTARTED = "The server has restarted since this request, so its bodies are gone.";
+const THROTTLES = ["ProvisionedThroughputExceededException", "RequestLimitExceeded"]; // the filter's "throttling" finds them too
 const sorted = (id, value) => ({ sort: { id, value }, cell: (row) => value(row) ?? "" });
 const COLUMNS = [
   { title: "Time", width: 120, ...sorted("time", (row) => row.at), cell: (row) => time(row.at) },
@@ -31,7 +37,8 @@ const CALLER_COLUMNS = [
   { title: "Test", width: 90, fits: true, ...sorted("test", (row) => row.test), cell: (row) => withTitle(row.test) },
   { title: "Line", width: 90, fits: true, ...sorted("line", line), cell: (row) => withTitle(line(row)) },
 ];
-const ALL_COLUMNS = [...COLUMNS, ...CALLER_COLUMNS];
+// It appears once a request has another Region than the header.
+const REGION_COLUMN = { title: "Region", width: 90, fits: true, ...sorted("region", (row) => row.region) };
 const withTitle = (text) => text && h("span", { title: text }, text); // the cell may cut it
 
 // The link to the requests that the adviser has given these ids. With `opens`, the first one is opened.
@@ -44,12 +51,13 @@ class RequestsPage {
   constructor(parameters) {
     this.only = parameters.get("only")?.split(" "); // the requests of a finding
     this.opens = parameters.has("open");
+    this.place = presentPlace();
+    this.isNewSource = sourceWatch();
     this.rows = []; // the newest first
+    this.paused = null; // the rows that are shown during a pause
     this.last = 0; // the number of the newest request that is known
-    this.history = new History();
-    this.filter = "";
-    this.onlyErrors = false;
-    this.isPaused = false;
+    this.filter = parameters.get("filter") ?? "";
+    this.onlyErrors = parameters.has("errors");
     this.plots = h("div.plots");
     this.shown = h("span.faint");
     this.grid = new Grid({
@@ -68,17 +76,19 @@ class RequestsPage {
   }
 
   #bar() {
-    const set = (name) => (value) => {
-      this[name] = value;
+    const set = (changes) => {
+      Object.assign(this, changes);
+      const others = [...readLocation().parameters].filter(([name]) => !["filter", "errors"].includes(name));
+      writeParameters([["filter", this.filter], ["errors", this.onlyErrors && "1"], ...others]);
       this.#draw();
     };
-    const oninput = (event) => set("filter")(event.target.value);
+    const hints = { placeholder: "Filter: PutItem orders Throttling", "aria-label": "Filter" };
     return h(
       "div.bar",
-      h("input", { type: "search", placeholder: "Filter: PutItem orders Throttling", "aria-label": "Filter", oninput }),
-      checkbox("Only errors", false, set("onlyErrors")),
-      checkbox("Pause", false, set("isPaused")),
-      h("button", { onclick: () => set("rows")([]) }, "Clear"),
+      h("input", { type: "search", ...hints, value: this.filter, oninput: (event) => set({ filter: event.target.value }) }),
+      checkbox("Only errors", this.onlyErrors, (onlyErrors) => set({ onlyErrors })),
+      checkbox("Pause", false, (isPaused) => set({ paused: isPaused ? this.rows : null })),
+      h("button", { onclick: () => set({ rows: [], paused: this.paused && [] }) }, "Clear"),
       h("button", { onclick: showPermissions }, "Permissions"),
       this.shown,
     );
@@ -90,36 +100,44 @@ class RequestsPage {
   }
 
   async #refresh() {
-    const answer = await view("requests", `after=${this.last}`);
-    if (answer.last < this.last) {
-      this.last = 0; // the server was started again
-      return;
+    let answer = await view("requests", `after=${this.last}`);
+    const isFirst = this.isNewSource(answer.log);
+    if (isFirst) {
+      const hasSkipped = this.last > 0;
+      Object.assign(this, { rows: [], last: 0, history: new History() });
+      if (hasSkipped) answer = await view("requests", "after=0");
     }
     this.history.add(answer.requests, this.last && answer.dropped, answer.now);
     const seconds = this.history.until(answer.now);
     render(this.plots, throughput(seconds), latency(seconds));
-    const isFirst = this.last === 0;
+    const isNew = answer.requests.length > 0 || this.last === 0;
     this.last = answer.last;
-    if (this.isPaused || !(answer.requests.length || isFirst)) return;
+    if (!isNew) return;
     const fresh = answer.requests.filter((row) => !this.only || this.only.includes(row.advice_id));
-    this.rows = [...fresh.reverse(), ...this.rows].slice(0, ROWS_MAX);
+    this.rows = [...fresh.reverse().map((row) => ({ ...row, log: answer.log })), ...this.rows].slice(0, ROWS_MAX);
     this.#draw();
-    if (this.opens && isFirst && this.rows.length && this.element.isConnected) showRequest(this.rows.at(-1));
+    if (this.opens && this.rows.length && this.element.isConnected) showRequest(this.rows.at(-1));
+    this.opens = false;
   }
 
   #draw() {
+    const rows = this.paused ?? this.rows;
     const words = this.filter.toLowerCase().split(/\s+/);
-    const found = this.rows.filter((row) => {
-      const text = [row.operation, row.table, row.index, row.key, outcome(row), row.test, row.lines].join(" ").toLowerCase();
+    const found = rows.filter((row) => {
+      const kind = THROTTLES.includes(row.error) ? "throttling" : "";
+      const text = [row.operation, row.region, row.table, row.index, row.key, outcome(row), kind, row.test, row.lines].join(" ").toLowerCase();
       return (row.error || !this.onlyErrors) && words.every((word) => text.includes(word));
     });
-    this.shown.textContent = `${found.length.toLocaleString("en")} of the last ${this.rows.length.toLocaleString("en")}`;
-    const columns = this.rows.some((row) => row.test || row.lines) ? ALL_COLUMNS : COLUMNS;
-    this.grid.setRows(found, { empty: this.#explanation(), columns: columns === this.grid.columns ? null : columns });
+    this.shown.textContent = `${found.length.toLocaleString("en")} of the last ${rows.length.toLocaleString("en")}`;
+    const isAbroad = !hasUpstream() && rows.some((row) => row.region && row.region !== this.place.region);
+    const callers = rows.some((row) => row.test || row.lines) ? CALLER_COLUMNS : [];
+    const columns = [...COLUMNS.slice(0, 2), ...(isAbroad ? [REGION_COLUMN] : []), ...COLUMNS.slice(2), ...callers];
+    const areSame = columns.length === this.grid.columns.length; // each choice has another number
+    this.grid.setRows(found, { empty: this.#explanation(rows), columns: areSame ? null : columns });
   }
 
-  #explanation() {
-    if (this.rows.length) return h("h2", "No request matches");
+  #explanation(rows) {
+    if (rows.length) return h("h2", "No request matches");
     if (this.only) return [h("h2", "No longer in the log"), h("p", "The log keeps the last 1,000 requests.")];
     return [h("h2", "No requests yet"), h("p", "Your program's requests appear here, with their responses.")];
   }
@@ -140,14 +158,17 @@ function outcome({ error, message, notes = [] }) {
 }
 
 async function showRequest(row) {
-  const bodies = row.bodies ? await view(`requests/${row.id}`).catch(() => null) : null; // or dropped meanwhile
+  const kept = row.bodies ? await view(`requests/${row.id}`).catch(() => null) : null; // or dropped meanwhile
+  const bodies = kept?.log === row.log ? kept : null; // after a restart, the numbers begin again
+  const account = row.account === DEFAULT_ACCOUNT ? "" : row.account;
   const units = row.units === null ? "" : ` · ${count(row.units, "capacity unit")}`;
   const body = (title, json) => h("section", h("h3", title), h("pre.code", { tabindex: 0 }, toJson(json)));
   const pair = (name, text) => text && [h("dt", name), h("dd", text)];
-  const isKnown = /^[A-Za-z]+$/.test(row.operation); // or what was sent instead of an operation
-  const copy = () => showCode(row.operation, bodies.request ?? {});
+  const isKnown = row.region && /^[A-Za-z]+$/.test(row.operation); // or it was rejected before its target was read
+  const copy = () => showCode(row.operation, bodies.request ?? {}, { ...presentPlace(), account, region: row.region });
   const lines = row.lines?.map((each) => h("div", h("code", each)));
-  const pairs = [pair("Index", row.index), pair("Key", row.key), pair("Test", row.test), pair("Sent from", lines)];
+  const texts = { Region: row.region, Account: account, Index: row.index, Key: row.key, Test: row.test, "Sent from": lines };
+  const pairs = Object.entries(texts).map((each) => pair(...each));
   const content = h(
     "div.request",
     h("p.faint", `${time(row.at)} · ${milliseconds(row.ms)} ms · status ${row.status || "none"}${units}`),
@@ -155,7 +176,7 @@ async function showRequest(row) {
     (row.error || row.notes) && h(row.error ? "p.problem" : "p", outcome(row)),
     bodies
       ? h("div.pair-view", body("Request", bodies.request), body("Response", bodies.answer))
-      : h("p.faint", NOT_KEPT),
+      : h("p.faint", kept ? RESTARTED : NOT_KEPT),
     bodies && isKnown && h("footer", h("button", { onclick: copy }, "Copy as code")),
   );
   open(`${row.operation} ${row.table}`, () => content, { side: true });

@@ -40,6 +40,18 @@ export class Results {
     this.isComplete = this.token === undefined;
   }
 
+  // The rows that `earlier` results have too stay the same objects, so they stay selected, unfolded and in view.
+  keepRowsOf(earlier) {
+    const known = new Map(earlier.rows.map((row) => [JSON.stringify(row), row]));
+    this.rows = this.rows.map((row) => {
+      const text = JSON.stringify(row);
+      const kept = known.get(text) ?? row;
+      known.delete(text); // a projection may have equal rows
+      return kept;
+    });
+    this.selected = new Set(this.rows.filter((row) => earlier.selected.has(row)));
+  }
+
   // Adds the response of `send(parameters)`, which must add those parameters to its request.
   async receive(send) {
     const started = performance.now();

@@ -2,15 +2,18 @@
 
 import { count, h, poll, redirector, render, table } from "./dom.js";
 import { call, listTables, view } from "./api.js";
+import { Descriptions } from "./descriptions.js";
 import { Grid } from "./grid.js";
 import { readNamespace } from "./namespace.js";
 import { turnOnStream } from "./new_stream.js";
 import { presentPlace, session } from "./session.js";
+import { sourceOf, sourceWatch } from "./source.js";
 import { StreamReader } from "./stream_reader.js";
-import { attributeOf, keyPreview, preview, same, tree, typeOf } from "./values.js";
+import { attributeOf, inline, keyPreview, preview, same, tree, typeOf } from "./values.js";
 
 const REFRESH = 1000;
-const ROWS_MAX = 1000;
+const PREVIEW = 30; // characters
+const CONTEXT = 10; // of them, before the first that differs
 const KINDS = { INSERT: "created", MODIFY: "changed", REMOVE: "deleted" };
 const COLUMNS = [
   {
@@ -50,7 +53,8 @@ class StreamsPage {
     this.chosen = chosen; // the name of a table, or undefined
     this.place = presentPlace();
     this.reader = null; // while the table has a stream
-    this.rows = [];
+    this.isNewSource = sourceWatch();
+    this.tables = new Descriptions(this.place);
     this.redirect = redirector();
     this.list = h("nav.list", { "aria-label": "Tables" });
     this.head = h("header.table-head");
@@ -66,43 +70,51 @@ class StreamsPage {
       this.element,
       REFRESH,
       () => this.#refresh(),
-      (error) => render(this.head, h("p.problem", error.message)),
+      (error) => this.#drawHead(error),
     );
   }
 
   async #refresh() {
-    const [tables, { Streams: streams }, { triggers }, { has }] = await Promise.all([
-      listTables(),
-      call("ListStreams", {}, { background: true }),
-      view("triggers"),
-      readNamespace(),
+    const { place, chosen } = this;
+    const [names, { Streams: streams }, { triggers }, { has }] = await Promise.all([
+      listTables(place),
+      call("ListStreams", {}, { place, background: true }),
+      view("triggers", "", place),
+      readNamespace(undefined, place),
+      chosen !== undefined && this.tables.describe(chosen),
     ]);
-    const streaming = new Set(streams.map((stream) => stream.TableName));
-    if (this.chosen === undefined && tables.length) {
-      this.redirect(linkTo([session.table, ...tables].find((name) => streaming.has(name)) ?? tables[0]));
+    // ListStreams also has the streams that were turned off, and those of deleted tables.
+    const listed = new Set(streams.map((stream) => stream.TableName));
+    await this.tables.refresh(names.filter((name) => listed.has(name)), chosen);
+    if (chosen === undefined && names.length) {
+      this.redirect(linkTo([session.table, ...names].find((name) => this.#streamOf(name)) ?? names[0]));
       return;
     }
-    const fresh = this.chosen === undefined ? [] : await this.#read();
-    this.rows = [...fresh, ...this.rows].slice(0, ROWS_MAX);
-    render(
-      this.list,
-      h(
-        "ul",
-        tables.map((name) => this.#entry(name, streaming.has(name))),
-      ),
-    );
-    const summary = this.rows.length ? count(this.rows.length, "change") : "";
-    render(this.head, h("h1", this.chosen ?? "Streams"), h("span.faint", summary));
-    render(this.triggers, triggerTable(triggers.filter((each) => each.table === this.chosen && has(each))));
-    if (fresh.length || !this.rows.length) this.grid.setRows(this.rows, { empty: this.#explanation() });
+    render(this.list, h("ul", names.map((name) => this.#entry(name, this.#streamOf(name)))));
+    render(this.triggers, triggerTable(triggers.filter((each) => each.table === chosen && has(each))));
+    const arn = this.#streamOf(chosen);
+    if (this.isNewSource(arn, arn && sourceOf(this.tables.get(chosen)))) this.reader = arn ? new StreamReader(place, arn) : null;
+    const problem = await this.reader?.read().catch((error) => error);
+    const rows = this.reader?.records ?? [];
+    this.#drawHead(problem);
+    if (rows !== this.grid.unsorted || !rows.length) this.grid.setRows(rows, { empty: problem ? [] : this.#explanation() });
   }
 
-  async #read() {
-    const { Table: description } = await call("DescribeTable", { TableName: this.chosen }, { background: true });
-    const arn = description.LatestStreamArn;
-    if (!description.StreamSpecification?.StreamEnabled) this.reader = null;
-    else if (this.reader?.arn !== arn) this.reader = new StreamReader(arn);
-    return this.reader ? this.reader.read() : [];
+  // Returns the ARN of a table's stream, if that is on.
+  #streamOf(name) {
+    const table = this.tables.get(name);
+    return table?.StreamSpecification?.StreamEnabled ? table.LatestStreamArn : undefined;
+  }
+
+  #drawHead(problem) {
+    const { records = [], total = 0 } = this.reader ?? {};
+    const part = records.length < total ? `the last ${records.length.toLocaleString("en")} of ` : "";
+    render(
+      this.head,
+      h("h1", this.chosen ?? "Streams"),
+      h("span.faint", total ? part + count(total, "change") : ""),
+      problem && h("span.problem", `Some changes may be missing until the next read succeeds. ${problem.message}`),
+    );
   }
 
   #entry(name, hasStream) {
@@ -113,6 +125,8 @@ class StreamsPage {
   // What the grid says if there are no rows.
   #explanation() {
     if (this.chosen === undefined) return [h("h2", "No tables yet"), h("p", "Create a table on the Tables page.")];
+    if (!this.tables.get(this.chosen))
+      return [h("h2", `There is no table ${this.chosen}`), h("p", `It was not found in ${this.place.region}.`)];
     if (this.reader) return [h("h2", "No changes yet"), h("p", "Each change to an item appears here.")];
     const turnOn = () => turnOnStream({ place: this.place, table: this.chosen });
     return [
@@ -143,11 +157,17 @@ function difference(image, other, keys) {
   return different.map(([name, value]) => `${name}: ${distinct(value, attributeOf(other, name))}`).join(", ");
 }
 
-// A preview with its type if it would look like that of `other`, as the string "27" and the number 27 do.
+// A preview that does not look like that of `other`. It has its type, as the string "27" needs beside the number 27, or else it
+// begins near the first difference.
 function distinct(value, other) {
-  const text = preview(value, 30);
-  const isRetyped = other !== undefined && typeOf(value) !== typeOf(other);
-  return isRetyped && text === preview(other, 30) ? `${text} (${typeOf(value)})` : text;
+  const text = preview(value, PREVIEW);
+  if (other === undefined || text !== preview(other, PREVIEW)) return text;
+  if (typeOf(value) !== typeOf(other)) return `${text} (${typeOf(value)})`;
+  const [whole, rival] = [value, other].map((each) => each.S ?? inline(each));
+  let equal = 0;
+  while (equal < whole.length && whole[equal] === rival[equal]) equal += 1;
+  const start = Math.max(0, equal - CONTEXT);
+  return (start ? "…" : "") + preview({ S: whole.slice(start) }, PREVIEW);
 }
 
 function sideBySide({ OldImage: old, NewImage: fresh, Keys: keys }) {

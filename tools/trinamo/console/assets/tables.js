@@ -1,8 +1,9 @@
 // The page Tables: all tables at the left, and the items, the history or the details of one.
 
 import { count, h, poll, redirector, render, size } from "./dom.js";
-import { call, listTables, view } from "./api.js";
+import { listTables, view } from "./api.js";
 import { Restoring } from "./backups.js";
+import { Descriptions } from "./descriptions.js";
 import { Details, linkTo } from "./details.js";
 import { History } from "./history.js";
 import { Items } from "./items.js";
@@ -11,20 +12,19 @@ import { newTable } from "./new_table.js";
 import { goTo, presentPlace, remember, session } from "./session.js";
 
 const REFRESH = 2000;
-const DESCRIBED_MAX = 100; // tables whose number of items is shown
-const AT_ONCE = 5; // requests
 const PARTS = new Map(Object.entries({ details: Details, history: History }));
 
-export const tablesPage = (path) => new TablesPage(path).element;
+export const tablesPage = (path, parameters) => new TablesPage(path, parameters).element;
 
 class TablesPage {
-  constructor([chosen, part = "items"]) {
+  constructor([chosen, part = "items"], parameters) {
+    this.parameters = parameters; // of the link, until a part has taken them
     this.chosen = chosen; // a name, or undefined
     this.part = part;
     this.place = presentPlace();
     this.names = null; // until they are known
     this.filter = "";
-    this.tables = new Map(); // name -> its description
+    this.tables = new Descriptions(this.place);
     this.shown = null; // Items, History, Details or Restoring
     this.redirect = redirector();
     this.list = h("nav.list", { "aria-label": "Tables" });
@@ -41,26 +41,14 @@ class TablesPage {
   async #refresh() {
     const showChosen = async () => {
       // Keys with a policy may read a table, but not the status.
-      await Promise.all([this.#describe(this.chosen), readNamespace().catch(() => null)]);
+      await Promise.all([this.tables.describe(this.chosen), readNamespace().catch(() => null)]);
       if (this.element.isConnected) this.#drawTable(); // or else the URL is that of another page
     };
     [this.names] = await Promise.all([listTables(this.place), this.chosen !== undefined && showChosen()]);
     this.#drawList();
     if (this.chosen === undefined) await this.#drawNothing();
-    const others = this.names.slice(0, DESCRIBED_MAX).filter((name) => !this.tables.has(name));
-    for (let next = 0; next < others.length; next += AT_ONCE) {
-      await Promise.all(others.slice(next, next + AT_ONCE).map((name) => this.#describe(name)));
-    }
+    await this.tables.refresh(this.names, this.chosen);
     this.#drawList();
-  }
-
-  async #describe(name) {
-    try {
-      this.tables.set(name, (await call("DescribeTable", { TableName: name }, { place: this.place, background: true })).Table);
-    } catch (error) {
-      if (error.code !== "ResourceNotFoundException") throw error;
-      this.tables.delete(name);
-    }
   }
 
   #create() {
@@ -110,7 +98,8 @@ class TablesPage {
     // A table that was deleted and created again has other rows, and maybe another key.
     if (this.shown instanceof Part && this.shownId === table.TableId) this.shown.update(table);
     else {
-      this.shown = new Part(this.place, table, this.refresh);
+      this.shown = new Part(this.place, table, this.refresh, this.parameters);
+      this.parameters = undefined;
       this.shownId = table.TableId;
       this.content.replaceChildren(h("header.table-head"), this.shown.element);
     }

@@ -1,0 +1,44 @@
+"""Compares a page that has stayed open with the same URL in another browser."""
+
+import time
+
+from console.browser import POLL_SECONDS, WAIT_SECONDS_MAX
+
+# All that a page says about the data, without durations. A grid has only its visible rows, so their number is added.
+_FACTS = """
+const texts = (selector) => [...document.querySelectorAll(selector)].map((each) => each.innerText);
+return {
+  place: document.querySelector("#top select")?.value,
+  tables: texts("nav.list li"),
+  head: texts(".table-head"),
+  indexes: texts(".find option"),
+  count: document.querySelector(".grid")?.ariaRowCount,
+  rows: texts(".row .line, .version").map((text) => text.replace(/(?<=:\\d\\d)\\.\\d+/, "")),
+  empty: texts(".empty:not([hidden])"),
+  problems: texts(".problem").filter(Boolean),
+};
+"""
+
+
+def facts(browser):
+    return browser.script(_FACTS)
+
+
+def rows(browser):
+    """Return the cells of the rows in view."""
+    script = "return [...document.querySelectorAll('.row .line')].map((line) => [...line.children].map((cell) => cell.innerText))"
+    return browser.script(script)
+
+
+def check_equals_reload(browser, other):
+    """Wait until the page shows what the browser `other` shows after it has loaded the same URL."""
+    other.forget()
+    other.open(browser.script("return location.href"))
+    other.wait_until(
+        "return document.querySelector('.nodes') && document.querySelector('.row, .version, .empty > *')"
+    )
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while facts(browser) != facts(other) and time.monotonic() < deadline:
+        time.sleep(POLL_SECONDS)
+    assert facts(browser) == facts(other)
+    other.open("about:blank")
