@@ -1,11 +1,16 @@
 """`trinamo explain` prints what reports point to, and no message points to a file that an installation lacks."""
 
+import ast
+import re
+
 import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from project.sources import ROOT
 from trinamo.advice.findings import Rule
 from trinamo.chaos.rules import KINDS
+
+OF_THE_REPOSITORY = re.compile(r"\bdocs/\w|\]\(\.\./|\b(ARCHITECTURE|CHANGELOG|CONTRIBUTING|rules)\.md")
 
 
 def explained(topic):
@@ -41,3 +46,34 @@ def test_the_output_for_a_helper_is_its_file(topic, suffix):
 def test_an_unknown_topic_gets_a_suggestion():
     assert error_of("explain", "stale_read", status=2).endswith("Did you mean 'stale_reads'?\n")
     assert error_of("explain", "zzz", status=2).endswith("'trinamo explain' lists them.\n")
+
+
+def messages(source):
+    """Yield the strings of a module, with the docstrings of commands, which are their help."""
+    nodes = list(ast.walk(ast.parse(source)))
+    commands = [
+        each for each in nodes if "click." in "".join(map(ast.unparse, getattr(each, "decorator_list", ())))
+    ]
+    docstrings = {each.value for each in nodes if isinstance(each, ast.Expr)}
+    yield from (ast.get_docstring(each) or "" for each in commands)
+    yield from (
+        str(each.value) for each in nodes if isinstance(each, ast.Constant) and each not in docstrings
+    )
+
+
+@pytest.mark.slow
+def test_no_message_names_a_file_of_the_repository_or_an_unknown_topic():
+    texts = [explained(topic) for topic in output_of("explain")]
+    for path in ROOT.glob("*/trinamo/**/*.py"):
+        source = path.read_text(encoding="utf-8")
+        if OF_THE_REPOSITORY.search(source) or "trinamo explain" in source:
+            texts += messages(source)
+    for folder, pattern in ("client/javascript/src", "*ts"), ("tools/trinamo/console/assets", "*.js"):
+        for path in (ROOT / folder).rglob(f"{pattern}"):
+            if path.is_file():
+                texts += re.sub(
+                    r"/\*.*?\*/|// [^\n]*", "", path.read_text(encoding="utf-8"), flags=re.S
+                ).splitlines()
+    assert [each for each in texts if OF_THE_REPOSITORY.search(each)] == []
+    for topic in set(re.findall(r"trinamo explain ([a-z][\w.-]*\w)", "\n".join(texts))):
+        assert explained(topic)
