@@ -19,6 +19,7 @@ def test_the_page_starts_the_adviser_and_shows_keys_as_text(browser, server):
     update = {"TableName": "counters", "Key": {"id": {"S": MARKUP}}, **add}
     call(browser, "UpdateItem", **update)
     browser.wait_for("A retry would apply this update twice")
+    browser.wait_for("trinamo explain lost_answer")
     browser.wait_for(MARKUP)
     assert browser.script("return document.images.length") == 1  # the logo
     assert "skipped" not in browser.script("return document.body.innerText")

@@ -63,6 +63,7 @@ function finding({ kind, title, table, times, line, test, evidence, cost, fix, s
       row("Seen", [count(times, "time"), requestLink("first", more.requests, times), requestLink("latest", more.latest_requests, times)]),
       row("Cost", cost),
       row("Fix", fix),
+      row("More", h("code", `trinamo explain ${kind}`)),
     ),
     steps.length > 0 && raceTimelines(steps),
   );
