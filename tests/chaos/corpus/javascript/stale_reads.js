@@ -1,5 +1,6 @@
+import assert from "node:assert";
 import { randomUUID } from "node:crypto";
-import { at, change, db, indexed, Refused, row, sleep, successor } from "./common.js";
+import { at, change, db, FAILED, IF_NEW, indexed, Refused, row, sleep, successor } from "./common.js";
 
 export async function setBalance(owner, amount) {
   await db.update(change(owner, "SET balance = :amount ADD notes :notes", { amount, notes: new Set(["set"]) }));
@@ -65,4 +66,48 @@ export class Directory {
 export async function obeyASetting(owner) {
   if ((await db.get({ ...at(owner, "closed"), TableName: "catalog" })).Item) throw new Refused("the order was not stored");
   await db.put(row(owner, {}));
+}
+
+export async function getOrCreate(owner) {
+  try {
+    await db.put({ ...row(owner, { balance: 0 }), ...IF_NEW });
+    return 0;
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+  return (await db.get(at(owner))).Item.balance;
+}
+
+export async function getOrCreateWithAnAssert(owner) {
+  try {
+    await db.put({ ...row(owner, { balance: 0 }), ...IF_NEW });
+    return 0;
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+  const { Item } = await db.get(at(owner));
+  assert(Item);
+  return Item.balance;
+}
+
+export async function getOrCreateConsistently(owner) {
+  try {
+    await db.put({ ...row(owner, { balance: 0 }), ...IF_NEW });
+    return 0;
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+  return (await db.get({ ...at(owner), ConsistentRead: true })).Item.balance;
+}
+
+export async function getOrCreateOrRefuse(owner) {
+  try {
+    await db.put({ ...row(owner, { balance: 0 }), ...IF_NEW });
+    return 0;
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+  const { Item } = await db.get(at(owner));
+  if (!Item) throw new Refused("no record for this customer");
+  return Item.balance;
 }

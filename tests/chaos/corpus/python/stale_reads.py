@@ -1,7 +1,7 @@
 import time
 from uuid import uuid4
 
-from .common import Refused, at, change, db, indexed, row, successor
+from .common import IF_NEW, Failed, Refused, at, change, db, indexed, row, successor
 
 
 def set_balance(owner, amount):
@@ -71,3 +71,39 @@ def obey_a_setting(owner):
     if "Item" in db.get_item(**at(owner, "closed") | {"TableName": "catalog"}):
         raise Refused("the order was not stored")
     db.put_item(**row(owner, {}))
+
+
+def get_or_create(owner):
+    try:
+        db.put_item(**row(owner, {"balance": 0}), **IF_NEW)
+    except Failed:
+        return db.get_item(**at(owner)).get("Item")["balance"]
+    return 0
+
+
+def get_or_create_with_an_assert(owner):
+    try:
+        db.put_item(**row(owner, {"balance": 0}), **IF_NEW)
+    except Failed:
+        item = db.get_item(**at(owner)).get("Item")
+        assert item
+        return item["balance"]
+    return 0
+
+
+def get_or_create_consistently(owner):
+    try:
+        db.put_item(**row(owner, {"balance": 0}), **IF_NEW)
+    except Failed:
+        return db.get_item(**at(owner), ConsistentRead=True)["Item"]["balance"]
+    return 0
+
+
+def get_or_create_or_refuse(owner):
+    try:
+        db.put_item(**row(owner, {"balance": 0}), **IF_NEW)
+    except Failed:
+        if item := db.get_item(**at(owner)).get("Item"):
+            return item["balance"]
+        raise Refused("no record for this customer") from None
+    return 0
