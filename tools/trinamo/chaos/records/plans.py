@@ -111,12 +111,12 @@ class Once(Genuine):
 
 @attrs.frozen
 class Outage(Genuine):
-    """Fails all of A's requests from a site."""
+    """Fails all of A's requests from a site. It ends when a trigger learns of it, since a trigger retries for a day."""
 
     site: Site
 
     def respond(self, request: Request, run: Run) -> Steps:
-        is_hit = request.site == self.site and request.address.caller == "A"
+        is_hit = request.site == self.site and request.address.caller == "A" and not run.fails_delivery
         return outage() if is_hit else (yield Perform())
 
 

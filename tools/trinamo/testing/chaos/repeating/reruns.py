@@ -55,9 +55,15 @@ class Rerun:
         self._functions.add(defined.code)
         # This begins the call of the function, unless it has begun, and returns the engine's plan for it.
         plan = self.trace.announce(defined.code, delivery_to(defined))
-        reply = await deliver()
+        run = self.trace.named_calls[defined.code].performer.run
+        earlier, has_failed = len(run.requests), True
+        try:
+            reply = await deliver()
+            has_failed = reports_failures(reply)
+        finally:
+            run.fails_delivery |= has_failed and any(each.error for each in run.requests[earlier:])
         # A batch for which the function reports failures is delivered again anyway.
-        return await deliver() if plan.redelivers and not reports_failures(reply) else reply
+        return await deliver() if plan.redelivers and not has_failed else reply
 
 
 def definition_of(handler: Any, sources: ProjectSources) -> Line | None:
