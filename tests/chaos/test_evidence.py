@@ -1,5 +1,7 @@
 """A finding shows what a reader needs: the keys of items, both writes, and values as the code's language writes them."""
 
+import json
+
 import pytest
 
 from testing.chaos.chaos_runs import run
@@ -186,3 +188,34 @@ def test_a_call_from_one_of_pytests_setup_functions_gets_no_finding(tmp_path):
     write(tmp_path, {"app.py": APP + "".join(map(COUNTER.format, callers)), "test_app.py": HOOKS})
     result = run(tmp_path, "--dynamodb-chaos-only=lost_answer")
     assert [each.function for each in result.findings] == ["by_test"], result.output
+
+
+SIGN_UP = """\
+import boto3
+rooms = boto3.resource("dynamodb").Table("rooms")
+
+def build(name):
+    if "Item" not in rooms.get_item(Key={"id": name}, ConsistentRead=True):
+        drawn = rooms.update_item(
+            Key={"id": "last"},
+            UpdateExpression="ADD n :step",
+            ExpressionAttributeValues={":step": STEP},
+            ReturnValues="UPDATED_NEW",
+        )
+        rooms.put_item(Item={"id": name, "number": drawn["Attributes"]["n"]})
+
+book = close = add = len
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("step", "line"), [("1", "rooms.put_item("), ("50", "drawn = rooms.update_item(")])
+def test_a_race_names_the_write_that_stores_a_drawn_id_and_earlier_baselines_match(tmp_path, step, line):
+    [race] = findings(tmp_path, SIGN_UP.replace("STEP", step), "race").findings
+    assert race.confirmed
+    assert race.code.strip().startswith(line)
+    entry = {"path": "app.py", "function": "build", "code": "drawn = rooms.update_item(", "occurrence": 0}
+    baseline = {"version": 1, "findings": [entry | {"kind": "race", "caller": ""}]}
+    write(tmp_path, {"known.json": json.dumps(baseline)})
+    result = run(tmp_path, "--dynamodb-chaos-only=race", "--dynamodb-baseline=known.json")
+    assert not result.failed, result.output

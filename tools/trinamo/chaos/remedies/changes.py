@@ -5,12 +5,11 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from trinamo.access.writes import assigned_values
 from trinamo.chaos import hints
 from trinamo.chaos.experiments import ExaminedCall
 from trinamo.chaos.records.arguments import scalars
 from trinamo.chaos.records.facts import untyped
-from trinamo.chaos.records.runs import ItemId, Request, Row, Run, Tree
+from trinamo.chaos.records.runs import ItemId, Row, Run, Tree
 from trinamo.chaos.records.times import holds_a_time
 
 _SETS: Final = ("SS", "NS", "BS")
@@ -105,15 +104,3 @@ def uses_a_value(usual: Run, id_: ItemId, names: Iterable[str]) -> bool:
     shown = " ".join(scalars([usual.result.value, list(usual.result.messages), others]))
     values = (new[name] for name in names if name in new)
     return any(str(len(value) if isinstance(value, list) else value) in shown for value in values)
-
-
-def increments(write: Request) -> list[Decimal]:
-    """Return what a write adds to each number. A number that it only assigns, such as a time, is left out."""
-    assigned = {name for part in write.accesses for name in assigned_values(part)}
-    steps = []
-    for before, after in write.changes.values():
-        old, new = before.item or before.key, after.item or {}
-        for name in new.keys() - assigned:
-            if "N" in new[name] and new[name] != old.get(name) and not holds_a_time(new, name):
-                steps.append(Decimal(new[name]["N"]) - Decimal(old.get(name, {}).get("N", 0)))
-    return steps

@@ -3,8 +3,8 @@
 from trinamo.access.writes import is_relative, updated_attributes
 from trinamo.chaos.experiments import ExaminedCall, Verdict
 from trinamo.chaos.records.runs import Request, Run, written
-from trinamo.chaos.records.writes import locked_attributes, only_delete
-from trinamo.chaos.remedies.changes import increments, uses_a_value
+from trinamo.chaos.records.writes import increments, locked_attributes, only_delete
+from trinamo.chaos.remedies.changes import uses_a_value
 from trinamo.findings import fixes
 
 
