@@ -147,3 +147,14 @@ def test_items_that_differ_only_by_chance_come_last():
 def test_a_value_that_both_outcomes_have_is_not_generated():
     runs = (changes({"pk": "a", "owner": ONE, "editor": each}) for each in (ONE, TWO))
     assert f"'owner': '{ONE}'" in contrasted(*runs, ["owner", "editor"])[0][0]
+
+
+def test_the_expected_result_has_the_id_of_the_expected_item():
+    def outcome(result, *ids):
+        written = changes(*({"pk": each} for each in ids))
+        return Run([Request(Address(Site((), "PutItem")), Sender(), {}, (), changes=written)], {"A": result})
+
+    noise = Noise()
+    noise.values = {("tables", "shop", "pk"), ("results", "returned")}
+    runs = outcome(Result([ONE]), ONE), outcome(Result([TWO, THREE]), TWO, THREE)
+    assert contrasts.contrasted(*runs, noise)[0] == (f"the call returns {[TWO]}", f"shop: {{'pk': '{TWO}'}}")
