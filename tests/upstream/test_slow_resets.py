@@ -45,7 +45,8 @@ async def test_a_table_that_stays_busy_is_named_and_removed_by_the_next_reset(au
             await front.call("CreateTable", table(name))
         relay.reject("DeleteTable", "ResourceInUseException", chosen=lambda request: request == NAME)
         with trio.fail_after(300):
-            assert "orders was not removed: rejected by the relay" in await front.reset()
+            failure = await front.reset()
+        assert "orders was not removed: rejected by the relay; these are gone: users" in failure
         assert await relay.names() == ["orders"]
         relay.clear()
         assert await front.reset() is None

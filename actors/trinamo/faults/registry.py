@@ -85,6 +85,11 @@ class Faults:
         self._update()
         return removed
 
+    def put_back(self, removed: Sequence[Fault]) -> None:
+        """Make faults active again that `clear` has returned, with their IDs and counts."""
+        self._faults = {fault.id: fault for fault in removed} | self._faults
+        self._update()
+
     def remove_ended(self) -> list[Fault]:
         """Remove the faults whose duration has ended, and return them."""
         now = self._monotonic()

@@ -82,6 +82,11 @@ class FaultInjector:
         self._update()
         return removed
 
+    def put_back(self, removed: Sequence[Fault]) -> None:
+        """Make faults active again that `clear` has returned."""
+        self.faults.put_back(removed)
+        self._update()
+
     def adopt(self, exported: list[Any]) -> None:
         """Have the same faults as another process."""
         self.faults.adopt(exported)

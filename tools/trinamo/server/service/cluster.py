@@ -11,9 +11,10 @@ An *alias* is a second address of an `--init` table in us-east-1, for clients th
 (`trinamo.access.aliases`). The table in runs.py says what `Cluster.reset` ends.
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 import orjson
 import trio
@@ -34,6 +35,7 @@ from trinamo.server.checkpoints.rewinds import Rewinds
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_stream
 from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
+from trinamo.server.control.majority import on_majority
 from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.request_barrier import RequestBarrier
@@ -60,6 +62,12 @@ from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 from trinamo.world.stalls import ActiveClock
+
+_RESET_FAILED: Final = "the reset failed"
+
+
+async def _do_nothing(_: Node) -> None:
+    """The step of a check for a majority."""
 
 
 def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> ActiveClock | None:
@@ -324,35 +332,66 @@ class Cluster:
 
         With an account or Region, only remove its tables. With a snapshot, keep all snapshots, and restore that one at
         the end. A snapshot or `keeps_keys` keeps the issued keys and the snapshots. Raises `BadControlRequest`.
+
+        The removal of the tables can fail, so all else is removed after it, or put back.
         """
         if snapshot is not None:
             await self.snapshots.require(snapshot)  # before anything is removed
         everything = account is None and region is None
         keeps_keys |= snapshot is not None
-        if everything:
-            await self.sandboxes.end_all()
-            self.faults.clear()
-            await self.faults.share()
-            if not keeps_keys:
-                await self.snapshots.clear_everywhere()
-        async with work_ended(self, [(account, region)], ends_triggers=everything):
-            await self._empty(account, region, keeps_keys=keeps_keys)
+        async with AsyncExitStack() as hold:
+            async with self._ending_faults() if everything else nullcontext():
+                if self.own_nodes is not None and (everything or self.config.aliases):
+                    # Triggers and aliases must end first, and cannot be put back.
+                    await on_majority(self, _do_nothing, failed=_RESET_FAILED, unknown=_RESET_FAILED)
+                added = self.triggers.count_added()
+                await hold.enter_async_context(
+                    work_ended(self, [(account, region)], ends_triggers=everything)
+                )
+                try:
+                    await self._remove_tables(account, region)
+                except BadControlRequest as error:
+                    if self.triggers.count_added() < added:
+                        raise BadControlRequest(f"{error}; the triggers of tests were removed") from error
+                    raise
+            await self._remove_the_rest(account, region, keeps_keys=keeps_keys)
             if snapshot is not None:
-                await self.snapshots.restore(snapshot)
+                try:
+                    await self.snapshots.restore(snapshot)
+                except BadControlRequest as error:
+                    raise BadControlRequest(f"the tables were removed, but {error}") from error
 
-    async def _empty(self, account: str | None, region: str | None, *, keeps_keys: bool) -> None:
-        everything = account is None and region is None
-        if self.config.aliases and everything:
+    @asynccontextmanager
+    async def _ending_faults(self) -> AsyncIterator[None]:
+        """Remove all faults, since they could hinder the block. If it fails, put them back."""
+        removed = self.injector.clear()
+        await self.faults.share()
+        try:
+            yield
+        except BadControlRequest:
+            self.injector.put_back(removed)
+            await self.faults.share()
+            raise
+
+    async def _remove_tables(self, account: str | None, region: str | None) -> None:
+        if self.config.aliases and account is None and region is None:
             await everywhere(self, "add aliases")
         elif self.config.aliases and region is not None:
             # This Region must become empty, although its aliases lead to tables that other Regions keep.
             await everywhere(self, "end aliases", account=account or self.account, region=region)
         await self.engine.remove_tables(account, region)
-        await self.usage.clear(account, region)
-        if everything:
-            await everywhere(self, "reset triggers")
-            await everywhere(self, "free memory")
-            await self.permissions.reset(keep_keys=keeps_keys)
+
+    async def _remove_the_rest(self, account: str | None, region: str | None, *, keeps_keys: bool) -> None:
+        if account is not None or region is not None:
+            await self.usage.clear(account, region)
+            return
+        await self.sandboxes.end_all()  # their last reports need the usage
+        if not keeps_keys:
+            await self.snapshots.clear_everywhere()
+        await self.usage.clear()
+        await everywhere(self, "reset triggers")
+        await everywhere(self, "free memory")
+        await self.permissions.reset(keep_keys=keeps_keys)
 
     async def ask(
         self,

@@ -72,8 +72,8 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             return await reset_to_start(request)
         if list(body) == ["snapshot"] and isinstance(body["snapshot"], str):
             id_ = await resolve(request, body["snapshot"])
-            await reset_account(account, keep_keys=True)
             await cluster.reset(account, snapshot=id_)
+            await reset_account(account, keep_keys=True)
             return {}
         named = _namespace("reset", request)
         await cluster.reset(*named)

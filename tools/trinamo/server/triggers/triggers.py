@@ -345,6 +345,10 @@ class Triggers:
     def _added(self) -> list[Trigger]:
         return [each for each in self._all if each.name not in self._permanent]
 
+    def count_added(self) -> int:
+        """Return the number of triggers that a reset removes."""
+        return len(self._added())
+
     def reset(self) -> None:
         """Remove the triggers that were added later, and all checkpoints, because all tables were removed."""
         for trigger in self._added():

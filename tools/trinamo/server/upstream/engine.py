@@ -94,7 +94,16 @@ class RemoteEngine:
 
         A temporary run goes on with another prefix, so it leaves those that stay in use to a later reset.
         """
-        return await self._remove_all(self._prefix or None)
+        if self.remote.temporary:
+            return await self._remove_all(self._prefix)
+        if refusal := await Removal(self.forwarder, self._record, self._clock).find_obstacle():
+            return refusal
+        before = [*self._record.tables, *sorted(self._record.backups)]
+        problems = await self._remove_all(None)
+        gone = [
+            each for each in before if each not in self._record.tables and each not in self._record.backups
+        ]
+        return [*problems, f"these are gone: {', '.join(gone)}"] if problems and gone else problems
 
     async def _remove_all(self, ended_prefix: str | None) -> list[str]:
         self._change_prefix()

@@ -81,6 +81,26 @@ class Removal:
     ended_prefix: str | None = None
     """The prefix of the test that has ended, if another follows. What is in use then stays in the record without a word."""
 
+    async def find_obstacle(self) -> list[str]:
+        """Return the lines of a refusal, if it is known in advance that `run` would remove only a part."""
+        names = [*self.record.tables, *sorted(self.record.backups)]
+        for name in list(self.record.tables) if len(names) > 1 else ():
+            try:
+                description = await describe(self.forwarder, name) or {}
+            except NoAnswer as error:
+                reason = error.message or error.code
+            except ApiError:
+                continue  # `run` retries, and reports what still fails
+            else:
+                if not (
+                    description.get("DeletionProtectionEnabled") and owns(self.record, name, description)
+                ):
+                    continue
+                reason = "it is protected against deletion, so turn that off first"
+            others = (f"{each} was not removed either" for each in names if each != name)
+            return [f"{name} was not removed: {reason}", *others]
+        return []
+
     async def run(self) -> list[str]:
         """Return a line about everything that is left. It stays in the record."""
         problems = []
