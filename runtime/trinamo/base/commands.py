@@ -7,7 +7,17 @@ import attrs
 
 from trinamo.base.shell import command_line
 
-DELETED_BY_RESET: Final = "all tables, backups, unnamed snapshots, sandboxes, faults, issued keys and usage"
+# The help, the manual and the console's question take these lists. With an upstream, a reset has only the first one.
+STATE_DELETED_BY_RESET: Final = (
+    "faults, triggers of tests, issued keys, acting policies, recorded policies, denied requests and usage"
+)
+DELETED_BY_RESET: Final = (
+    "all tables, backups, unnamed snapshots, sandboxes, PITR history, records of exports and imports, "
+    f"auto scaling targets, {STATE_DELETED_BY_RESET}"
+)
+KEPT_BY_RESET: Final = (
+    "Named snapshots, the adviser's findings, and the triggers of --trigger and --function stay."
+)
 
 
 @attrs.frozen

@@ -14,6 +14,7 @@ from typing import Final
 
 import orjson
 
+from trinamo.base.commands import DELETED_BY_RESET, KEPT_BY_RESET, STATE_DELETED_BY_RESET
 from trinamo.faults import VERBS
 from trinamo.faults.steps import STEPS
 from trinamo.gateway.http.requests import HttpRequest
@@ -66,12 +67,13 @@ def _file(name: str) -> Answer | None:
 
 
 def _verbs() -> Answer:
-    """Return a module with the faults that the console offers, so that a new verb needs no change here."""
+    """Return a module with the faults that the console offers, and with what a reset removes. So neither is listed twice."""
     offered = {
         name: [verb.label, *verb.needs, *{"items"}.intersection(verb.fields)]
         for name, verb in VERBS.items()
         if verb.label
     }
     steps = {name: step.needs for name, step in STEPS.items()}
-    module = b"export const VERBS = %b;\nexport const STEPS = %b;\n"
-    return Answer(200, module % (orjson.dumps(offered), orjson.dumps(steps)), _TYPES[".js"], _HEADERS)
+    reset = {"all": DELETED_BY_RESET, "state": STATE_DELETED_BY_RESET, "kept": KEPT_BY_RESET}
+    module = b"export const VERBS = %b;\nexport const STEPS = %b;\nexport const RESET = %b;\n"
+    return Answer(200, module % tuple(map(orjson.dumps, (offered, steps, reset))), _TYPES[".js"], _HEADERS)

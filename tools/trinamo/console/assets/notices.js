@@ -38,6 +38,13 @@ export async function attempt(action) {
 // A modal dialog hides and disables all that is outside it, so the notices move into the top one.
 export const raiseNotices = () => ([...document.querySelectorAll("dialog[open]")].at(-1) ?? document.body).append(notices);
 
+// Shows that work is under way which cannot be stopped, until its promise ends.
+export function whileWorking(text, promise) {
+  const note = h("p.notice.work", h("span", text, h("progress", { "aria-label": text })));
+  notices.append(note);
+  return promise.finally(() => note.remove());
+}
+
 // Shows the progress of `work(advance)` on every page, with a button that stops its writer. `doing` names the work, such as
 // "Deleting the items of orders". `total` may be an estimate or undefined. Returns the number of items, and so does any error.
 export async function withProgress(writer, doing, total, work) {

@@ -2,13 +2,12 @@
 
 import { count } from "./dom.js";
 import { confirm } from "./dialogs.js";
-import { notice } from "./notices.js";
+import { notice, whileWorking } from "./notices.js";
+import { RESET } from "./verbs.js"; // the server makes this module
 
 const NAMED_MAX = 10; // tables
 const ROUTE = "POST reset";
-const ALSO =
-  "It also removes all backups, sandboxes, unnamed snapshots, auto scaling targets, faults, issued keys, usage and the triggers of tests, " +
-  "and sets the clock back. This cannot be undone.";
+const FINAL = "This cannot be undone.";
 
 const list = (names) => new Intl.ListFormat("en").format(names);
 
@@ -16,7 +15,7 @@ const list = (names) => new Intl.ListFormat("en").format(names);
 export function askForReset(place, cluster, done) {
   const [title, text, result] = cluster.upstream ? ofUpstream(cluster) : ofNodes(cluster);
   confirm(title, text, "Reset", { place, isEverywhere: true, requests: [ROUTE] }, async (writer) => {
-    await writer.control(ROUTE, {});
+    await whileWorking("Resetting…", writer.control(ROUTE, {}));
     notice(result);
     await done();
   });
@@ -29,7 +28,8 @@ function ofNodes({ tables, compare }) {
   const text = [
     `This removes the tables of all accounts and Regions with their items, whatever the header shows.${amount}`,
     compare && `Their copies at ${compare.target} are removed too.`,
-    ALSO,
+    `In full, it removes ${RESET.all}. It also sets the clock back. ${FINAL}`,
+    RESET.kept,
   ];
   return ["Reset the cluster?", text, "The cluster is empty."];
 }
@@ -40,7 +40,7 @@ function ofUpstream({ tables, upstream }) {
   const text = [
     `This removes the ${count(tables.length, "table")} that this run has created in ${upstream.region} at ${upstream.target}` +
       `${names.length ? `: ${list(names)}` : ""}. Other tables are kept.`,
-    "It also removes this run's backups, and all faults. This cannot be undone.",
+    `It also removes this run's backups, and this server's ${RESET.state}. ${FINAL}`,
   ];
   return ["Reset?", text, "This run's tables were removed."];
 }
