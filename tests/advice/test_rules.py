@@ -75,9 +75,11 @@ def fill(table, count, **attributes):
 
 
 def test_nothing_is_watched_until_somebody_asks(cluster, table):
+    control(cluster, "POST")
     control(cluster, "DELETE")
     table.scan(FilterExpression=Attr("pk").eq("ann"))
-    assert control(cluster, "GET") == {"watching": False, "requests": 0, "dropped": 0, "findings": []}
+    advice = control(cluster, "GET")
+    assert (advice["watching"], advice["requests"], advice["findings"]) == (False, 0, [])
 
 
 @pytest.mark.slow

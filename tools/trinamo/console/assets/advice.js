@@ -3,6 +3,7 @@
 import { count, h, poll, render } from "./dom.js";
 import { view } from "./api.js";
 import { bugsOfRun } from "./bugs.js";
+import { confirm } from "./dialogs.js";
 import { write } from "./gate.js";
 import { attempt } from "./notices.js";
 import { raceTimelines } from "./race.js";
@@ -18,20 +19,28 @@ export function advicePage() {
   const element = h("div.advice");
   const failed = (error) => render(element, h("p.problem", error.message));
   const place = presentPlace();
-  const button = (name, title, method) => {
-    const route = `${method} advice`;
-    const onclick = (event) => attempt(() => write(event, { place, requests: [route] }, (writer) => writer.control(route, {})).then(refresh));
-    return h(name, { onclick }, title);
+  const [START, STOP] = ["POST advice", "DELETE advice"]; // a start also clears the findings
+  const send = (routes) => async (writer) => {
+    for (const route of routes) await writer.control(route, {});
+    await refresh();
   };
+  const button = (name, title, ...requests) =>
+    h(name, { key: title, onclick: (event) => attempt(() => write(event, { place, requests }, send(requests))) }, title);
   const draw = ({ watching, requests, findings, dropped, large }) => {
-    if (!watching) return [h("h2", "Advice"), h("p", INVITATION), button("button.primary", "Start watching", "POST")];
+    if (!watching && !findings.length) return [h("h2", "Advice"), h("p", INVITATION), button("button.primary", "Start watching", START)];
     const more = dropped ? ", and more that were not kept" : "";
+    const restart = () => {
+      const text = `This clears the ${count(findings.length, "finding")} of the last time.`;
+      confirm("Start watching again?", text, "Clear and start", { place, isEverywhere: true, requests: [START] }, send([START]));
+    };
     return [
       h(
         "div.bar",
         h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")}${more}${skipped(large)}`),
-        button("button", "Clear", "POST"),
-        button("button", "Stop watching", "DELETE"),
+        h("span.space"),
+        watching
+          ? [button("button", "Clear", START), button("button.toggle", "Stop watching", STOP)]
+          : [button("button", "Clear", START, STOP), h("button.toggle.primary", { key: "start", onclick: restart }, "Start watching")],
       ),
       findings.map(finding),
     ];

@@ -37,6 +37,7 @@ class Advising:
         """Set by `trinamo run`, so that the console shows these too."""
         self._cluster = cluster
         self._watcher: Watcher | None = None
+        self._last_advice: dict[str, Any] = {"requests": 0, "dropped": 0, "findings": []}
         if cluster.processes is not None:
             cluster.processes.functions |= {"switch adviser": self._switch, "observe": self._observe}
 
@@ -58,7 +59,11 @@ class Advising:
                 summary="Starts the adviser, and discards earlier findings.",
             ),
             Route(
-                "DELETE", "advice", self._stop_everywhere, Scope.WHOLE_CLUSTER, summary="Stops the adviser."
+                "DELETE",
+                "advice",
+                self._stop_everywhere,
+                Scope.WHOLE_CLUSTER,
+                summary="Stops the adviser, and keeps its findings.",
             ),
         ]
 
@@ -89,13 +94,14 @@ class Advising:
         return self._advice(request) | {"chaos": self.chaos_findings()}
 
     def _advice(self, request: ControlRequest) -> dict[str, Any]:
-        if self._watcher is None:
-            return {"watching": False, "requests": 0, "dropped": 0, "findings": []}
         query = request.parameters
-        advice = self._watcher.advice(is_final=str(query.get("final")) == "1")
+        if self._watcher is None:
+            advice = dict(self._last_advice)
+        else:
+            advice = self._watcher.advice(is_final=str(query.get("final")) == "1")
         if "account" in query:
             advice["findings"] = [each for each in advice["findings"] if each["account"] == query["account"]]
-        return {"watching": True, **advice}
+        return {"watching": self._watcher is not None, **advice}
 
     async def _start_everywhere(self, request: ControlRequest) -> dict[str, Any]:
         if body := request.parameters:
@@ -113,8 +119,8 @@ class Advising:
     async def _switch(self, parameters: dict[str, Any]) -> None:
         if parameters["on"]:
             self.start()
-        else:
-            self._watcher = None
+        elif self._watcher is not None:
+            self._last_advice, self._watcher = self._watcher.advice(), None
             self._cluster.layers.set(Place.ADVISER, None)
 
     async def _pass_on(self, seen: dict[str, Any]) -> bool:
