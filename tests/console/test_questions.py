@@ -107,6 +107,8 @@ def test_a_double_click_removes_one_item_from_the_history(browser, server, user)
     puts = [{"Put": {"TableName": "orders", "Item": item(HOME, "orders", id_)}} for id_ in "abc"]
     client.transact_write_items(TransactItems=puts)
     user.visit(part="history")
+    browser.click("Remove")
+    user.dialog_text()
     with browser.double_clicking("Remove"):
         browser.wait_for("Item removed")
         browser.wait_until("return document.querySelector('.version .row-line button:enabled')")
@@ -133,7 +135,7 @@ def test_the_question_of_a_reset_names_all_that_it_removes(browser, server, user
     for words in (
         "all accounts and Regions",
         f"4 tables of 1 account, in {ABROAD} and {HOME}",
-        "backups, sandboxes",
+        "backups, unnamed snapshots, sandboxes",
     ):
         assert words in user.dialog_text()
 

@@ -75,7 +75,7 @@ def delete_a_row_with_a_nested_id(user, rng, region, table):
 
 def switch_the_region_during_a_deletion(user, rng, region, table):
     user.visit(table, rng.choice(["details", "items"]), region)
-    user.hold("BatchWriteItem")
+    user.hold("BatchWriteItem" if user.offers("Delete all items") else "DeleteItem")
     if user.offers("Delete all items"):
         for _ in range(2):
             user.browser.click("Delete all items")

@@ -62,15 +62,23 @@ export function confirm(title, text, verb, target, work) {
 // its first await. `more` completes the `target` of the dialog, and `work(writer)` is as for the gate.
 //
 // Cancel stops a save that is under way. Escape lets it finish, and a notice then has its error.
-// `extra(close)` returns buttons for the left. While `hasEdits()`, a closed form can be reopened.
+// `extra(close)` returns buttons for the left. While `hasEdits()`, a closed form can be reopened, a save leaves it open, and the
+// browser asks before a reload.
 export function openForm(title, { target, fields, verb, save, extra = () => [], side, hasEdits = () => false }) {
   let isSaving = false;
   let isFinished = false;
   let stop = () => {};
   let reopen;
+  const warn = (event) => hasEdits() && event.preventDefault();
+  const offerEdits = () => notice(`${title}: your edits were not saved.`, "caution", reopen);
   const onclose = (show) => {
-    reopen = ["Reopen", show];
-    if (!isSaving && !isFinished && hasEdits()) notice(`${title}: your edits were not saved.`, "caution", reopen);
+    removeEventListener("beforeunload", warn);
+    const showAgain = () => {
+      addEventListener("beforeunload", warn);
+      show();
+    };
+    reopen = ["Reopen", showAgain];
+    if (!isSaving && !isFinished && hasEdits()) offerEdits();
   };
   const build = (close) => {
     const problem = h("p.problem", { role: "alert", hidden: true });
@@ -90,7 +98,10 @@ export function openForm(title, { target, fields, verb, save, extra = () => [], 
       isSaving = button.disabled = problem.hidden = true;
       try {
         await save(submit);
-        finish();
+        if (hasEdits()) {
+          await finishClosing(problem.closest("dialog"));
+          if (!problem.isConnected) offerEdits();
+        } else finish();
       } catch (error) {
         await finishClosing(problem.closest("dialog"));
         problem.textContent = error.message;
@@ -107,5 +118,6 @@ export function openForm(title, { target, fields, verb, save, extra = () => [], 
     const cancel = h("button", { type: "button", onclick: oncancel }, "Cancel");
     return h("form", { onsubmit }, fields, problem, h("footer", extra(finish), h("span.space"), cancel, button));
   };
+  addEventListener("beforeunload", warn);
   open(title, build, { side, target, onclose });
 }

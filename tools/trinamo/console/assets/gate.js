@@ -3,14 +3,17 @@
 // 1. A write needs a gesture: the event of a click, a key or a submitted form, while its handler runs. A gesture serves once.
 // 2. The gesture fixes a target. Its writer rejects any other request, and ends with its work.
 // 3. The second click of a double click is no gesture, and neither is the repeat of a held key.
+// 4. Neither is a click that quickly follows another at the same point, if the page has meanwhile put another button there.
 //
 // A target has these members:
 //
 //     place       from presentPlace(): the credentials, the account and the Region
-//     requests    the operations or control routes, such as ["PutItem"] or ["POST faults"]. Each is sent once, but for batches.
+//     requests    the operations or control routes, such as ["PutItem"] or ["POST faults"]. Each is sent once, but for batches,
+//                 and DeleteItem once for each key.
 //     table, statement or backup    what an operation names
 //     keys        the keys of the items that may be written, or ALL_ITEMS
 
+import { notice } from "./notices.js";
 import { noteWrite } from "./source.js";
 import { sendControl, sendOperation } from "./transport.js";
 import { attributeOf } from "./values.js";
@@ -21,7 +24,10 @@ const GESTURES = ["click", "keydown", "submit"];
 const BATCH = 25; // DynamoDB: requests in a BatchWriteItem
 const TRIES_MAX = 10;
 const UNCERTAIN = "The change may have been made, so check before you repeat it.";
+const AIMING_MS = 1500; // until a user has noticed that the page has moved
+const JITTER = 4; // pixels
 const spent = new WeakSet();
+const misdirected = new WeakSet(); // clicks
 
 // Calls `work(writer)`, and returns its result. Does nothing for a second click, unless each click `counts`.
 export async function write(gesture, target, work, { counts = false } = {}) {
@@ -29,6 +35,7 @@ export async function write(gesture, target, work, { counts = false } = {}) {
   if (!isHandled || spent.has(gesture)) throw new Error("A write needs a gesture of its own.");
   spent.add(gesture);
   if (gesture.detail > 1 && !counts) return undefined;
+  if (misdirected.has(gesture)) return notice("Another button has moved under the pointer, so this click did nothing.");
   const writer = new Writer(target);
   try {
     return await work(writer);
@@ -39,14 +46,15 @@ export async function write(gesture, target, work, { counts = false } = {}) {
 
 class Writer {
   #target;
-  #unsent;
+  #requests;
+  #sent = new Set();
   #permitsItem;
   #stopping = new AbortController();
 
   constructor({ place, requests, table, statement, backup, keys = [] }) {
     if (!place || !Object.isFrozen(place)) throw new Error("A write needs a fixed place.");
     this.#target = { place, table, statement, backup };
-    this.#unsent = new Set(requests);
+    this.#requests = new Set(requests);
     this.#permitsItem = keys === ALL_ITEMS ? () => true : among(keys);
   }
 
@@ -69,7 +77,8 @@ class Writer {
     const isOfTarget = tables.every((name) => name === table) && Statement === statement && BackupArn === backup;
     if (!isOfTarget || !items.every(this.#permitsItem)) throw new Error(`This ${operation} has another target than you chose.`);
     const note = () => /Item|Statement/.test(operation) && noteWrite(table);
-    return this.#send(operation, () => sendOperation(place, operation, parameters).finally(note));
+    const id = operation === "DeleteItem" ? `${operation} ${JSON.stringify(parameters.Key)}` : operation;
+    return this.#send(operation, () => sendOperation(place, operation, parameters).finally(note), id);
   }
 
   // control("POST faults", { verb: "crash", node: "n1" })
@@ -96,15 +105,15 @@ class Writer {
     if (left.length) throw new Error("The table is not accepting writes.");
   }
 
-  async #send(request, send) {
+  async #send(request, send, id = request) {
     this.#stopping.signal.throwIfAborted();
-    if (!this.#unsent.has(request)) throw new Error(`You did not ask for this ${request}.`);
-    if (request !== "BatchWriteItem") this.#unsent.delete(request);
+    if (!this.#requests.has(request) || this.#sent.has(id)) throw new Error(`You did not ask for this ${request}.`);
+    if (request !== "BatchWriteItem") this.#sent.add(id);
     try {
       return await send();
     } catch (error) {
       const isRejected = error.status >= 400 && error.status < 500;
-      if (isRejected) this.#unsent.add(request); // it has changed nothing
+      if (isRejected) this.#sent.delete(id); // it has changed nothing
       else for (const member of ["message", "text"]) error[member] = `${error[member] ?? ""} ${UNCERTAIN}`.trim();
       throw error;
     }
@@ -118,6 +127,19 @@ function among(keys) {
   const texts = new Set(keys.map(textOf));
   return (item) => texts.has(textOf(item));
 }
+
+let lastClick = null;
+addEventListener(
+  "click",
+  (event) => {
+    if (event.detail === 0) return; // a key has caused it
+    const click = { button: event.target.closest?.("button"), x: event.clientX, y: event.clientY, time: event.timeStamp };
+    const isRepeat = lastClick && Math.hypot(click.x - lastClick.x, click.y - lastClick.y) <= JITTER && click.time - lastClick.time < AIMING_MS;
+    if (isRepeat && lastClick.button && click.button !== lastClick.button) misdirected.add(event);
+    lastClick = click;
+  },
+  { capture: true },
+);
 
 // A form's `submit` does not say which click or key has caused it, so their repeats must end before it.
 addEventListener(

@@ -110,7 +110,8 @@ export function toJson(value, indent = "") {
   return `${begin}\n${deeper}${entries.join(`,\n${deeper}`)}\n${indent}${end}`;
 }
 
-export const same = (a, b) => JSON.stringify(sorted(a)) === JSON.stringify(sorted(b));
+// Whether two trees of JSON are equal. Numbers and sets of attribute values are compared by their meaning.
+export const same = (a, b) => JSON.stringify(sorted(asStored(a))) === JSON.stringify(sorted(asStored(b)));
 const sorted = (value) =>
   Array.isArray(value)
     ? value.map(sorted)
@@ -118,9 +119,29 @@ const sorted = (value) =>
       ? Object.fromEntries(
           Object.entries(value)
             .sort(([a], [b]) => (a < b ? -1 : 1))
-            .map(([name, each]) => [name, sorted(each)]),
+            .map(([name, each]) => [name, isSet(name, each) ? each.toSorted() : sorted(each)]),
         )
       : value;
+
+const isSet = (type, content) => ["SS", "NS", "BS"].includes(type) && Array.isArray(content);
+
+// Returns an item or a value with its numbers as DynamoDB returns them: 1.50e3 becomes 1500.
+export function asStored(tree, type = "") {
+  if (typeof tree === "string") return type === "N" || type === "NS" ? plainNumber(tree) : tree;
+  if (Array.isArray(tree)) return tree.map((each) => asStored(each, type));
+  if (!tree || typeof tree !== "object") return tree;
+  return Object.fromEntries(Object.entries(tree).map(([name, each]) => [name, asStored(each, name)]));
+}
+
+function plainNumber(text) {
+  const [, sign, whole, fraction = "", exponent = 0] = text.match(/^([-+]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([-+]?\d{1,3}))?$/i) ?? [];
+  if (sign === undefined) return text;
+  const point = whole.length + Number(exponent);
+  const digits = "0".repeat(Math.max(-point, 0)) + (whole + fraction).padEnd(point, "0");
+  const before = digits.slice(0, Math.max(point, 0)).replace(/^0+/, "");
+  const after = digits.slice(Math.max(point, 0)).replace(/0+$/, "");
+  return `${sign === "-" && (before || after) ? "-" : ""}${before || "0"}${after && `.${after}`}`;
+}
 
 // Text for the editor
 

@@ -1,0 +1,75 @@
+// Writes that replace or delete only the item that the user has seen.
+//
+// No condition says "and no other attributes". So the item is compared first, the write has a condition on its attributes, and what
+// it replaced is compared once more.
+
+import { h, table } from "./dom.js";
+import { call } from "./api.js";
+import { notice } from "./notices.js";
+import { attributeOf, keyOf, keyText, preview, same, tree } from "./values.js";
+
+const COMPARED_MAX = 140; // attributes in a condition: DynamoDB allows 300 operators
+const warned = new WeakSet(); // writers
+
+// `stored` is the item as it is now, or undefined.
+export class ItemChanged extends Error {
+  constructor(stored) {
+    super("The item was changed in the meantime.");
+    this.stored = stored;
+  }
+}
+
+export async function readStored(writer, { TableName, KeySchema }, item) {
+  return (await call("GetItem", { TableName, Key: keyOf(item, KeySchema), ConsistentRead: true }, writer.reading)).Item;
+}
+
+// Replaces the item that was `seen` by `item`. Either may be missing, for a creation or a deletion. Throws `ItemChanged`.
+export async function replaceSeen(writer, table, seen, item) {
+  if (seen) await checkStored(writer, table, seen, seen);
+  await replaceRead(writer, table, seen, item);
+}
+
+async function checkStored(writer, table, key, expected) {
+  const stored = await readStored(writer, table, key);
+  if (!same(stored, expected)) throw new ItemChanged(stored);
+}
+
+// As `replaceSeen`, for an item that was just `read` in full.
+export async function replaceRead(writer, table, read, item) {
+  const { TableName, KeySchema } = table;
+  const Key = keyOf(read ?? item, KeySchema);
+  const [operation, request] = item ? ["PutItem", { TableName, Item: item }] : ["DeleteItem", { TableName, Key }];
+  try {
+    const { Attributes: replaced = {} } = await writer.call(operation, { ...request, ...conditionOf(read, Key), ReturnValues: "ALL_OLD" });
+    const lost = differing(read, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
+    if (lost.length) notice(`A concurrent change to ${keyText(Key)} was lost. ${lost.join(", ")}`, "error");
+  } catch (error) {
+    if (error.code === "ConditionalCheckFailedException") throw new ItemChanged(await readStored(writer, table, Key));
+    // Alternator's write isolation `forbid_rmw` rejects all conditions. A read before the write is then the only check.
+    if (error.code !== "ValidationException" || !error.message.includes("forbid_rmw")) throw error;
+    await checkStored(writer, table, Key, read ?? undefined);
+    await writer.call(operation, request);
+    if (!warned.has(writer)) notice("This table forbids conditions, so a change at the same moment may have been overwritten.");
+    warned.add(writer);
+  }
+}
+
+// The condition that an item still has these attributes, or is still missing.
+function conditionOf(item, key) {
+  if (!item) return { ConditionExpression: "attribute_not_exists(#key)", ExpressionAttributeNames: { "#key": Object.keys(key)[0] } };
+  const entries = Object.entries(item).slice(0, COMPARED_MAX);
+  return {
+    ConditionExpression: entries.map((_, n) => `#${n} = :${n}`).join(" AND "),
+    ExpressionAttributeNames: Object.fromEntries(entries.map(([name], n) => [`#${n}`, name])),
+    ExpressionAttributeValues: Object.fromEntries(entries.map(([, value], n) => [`:${n}`, value])),
+  };
+}
+
+const differing = (a, b) => Object.keys({ ...a, ...b }).filter((name) => !same(attributeOf(a, name), attributeOf(b, name)));
+
+// A table of the attributes that differ. `then` is the title for those that were `seen`.
+export function differenceTable(then, seen, stored) {
+  const cell = (item, name) => h("td", Object.hasOwn(item, name) ? tree(item[name], false, name) : h("span.faint", "(none)"));
+  const rows = differing(seen, stored).map((name) => h("tr", h("th", name), cell(seen, name), cell(stored, name)));
+  return table("table", ["Attribute", then, "Stored now"], rows);
+}
