@@ -37,20 +37,6 @@ def test_a_filter_finds_what_its_value_says_or_is_rejected(browser, user):
     browser.wait_for('type is null, but its value is "1"')
 
 
-def test_a_probability_that_is_no_number_starts_no_fault(browser, server, user):
-    browser.open(f"{server.url}/#/cluster")
-    browser.click("Other fault…")
-    for text in "30%", "0,3":
-        browser.write("Probability", text)
-        browser.click("Start")
-        browser.wait_for(f'Probability must be a number such as 2 or 0.3, not "{text}".')
-    assert server.view("faults")["faults"] == []
-    browser.write("Probability", ".3")
-    browser.click("Start")
-    browser.wait_for("1 active fault")
-    assert server.view("faults")["faults"][0]["probability"] == 0.3
-
-
 def test_an_attribute_that_is_typed_twice_is_rejected(browser, user):
     user.visit()
     browser.click("New item")

@@ -1,4 +1,4 @@
-// The header's second row: what makes the server behave unusually now. It is hidden while there is nothing.
+// The header's second row: what makes the server behave unusually now. It is hidden while there is nothing, unless it `keepsRoom`.
 
 import { count, h } from "./dom.js";
 import { view } from "./api.js";
@@ -18,7 +18,7 @@ export async function readAlerts(cluster, last) {
   return { faults, offset, lost };
 }
 
-export function alertRow({ faults, offset, lost }) {
+export function alertRow({ faults, offset, lost }, keepsRoom) {
   const isOutage = (fault) => fault.verb === "region_outage";
   const down = [...new Set(faults.filter(isOutage).map((fault) => fault.region))];
   const others = faults.filter((fault) => !isOutage(fault) && !fault.crashed); // crash_at fires only once
@@ -31,7 +31,8 @@ export function alertRow({ faults, offset, lost }) {
     others.length > 0 && alert("", "cluster", count(others.length, "active fault"), names),
     offset > 0 && alert("", "cluster", `Clock is ${duration(offset)} ahead`),
   ].filter(Boolean);
-  return alerts.length > 0 && h("div.alerts", { key: "alerts", role: "status" }, alerts);
+  if (!alerts.length) return keepsRoom && h("div.calm", { key: "calm" }, "No faults are active");
+  return h("div.alerts", { key: "alerts", role: "status" }, alerts);
 }
 
 function describe({ verb, table, node, step }) {

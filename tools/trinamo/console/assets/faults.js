@@ -2,7 +2,7 @@
 
 import { h, render, table } from "./dom.js";
 import { openForm } from "./dialogs.js";
-import { boundInput, field, readNumber, select } from "./fields.js";
+import { boundInput, field, readNumber, readProbability, select } from "./fields.js";
 import { readNamespace, sandboxOf } from "./namespace.js";
 import { notice } from "./notices.js";
 // The server makes this module. It has what each step needs, and each verb's label and the member for its amount.
@@ -104,8 +104,8 @@ export function newFault(place, tables, done) {
         ),
         field(
           "Probability",
-          boundInput(fault, "probability", { placeholder: "1", inputmode: "decimal" }),
-          "For example, 0.3 affects 30% of requests.",
+          boundInput(fault, "probability", { placeholder: "1" }),
+          "The share of requests that are affected, such as 0.3 or 30%.",
         ),
       ],
       amount && field(LABELS[amount], boundInput(fault, "amount", { required: true, inputmode: "numeric" })),
@@ -131,7 +131,7 @@ function parametersOf({ verb, table, operation, probability, amount }) {
   const parameters = { verb };
   if (table) parameters.table = table;
   if (isOfRequests({ verb }) && operation) parameters.operation = operation;
-  if (isOfRequests({ verb }) && probability) parameters.probability = readNumber("Probability", probability);
+  if (isOfRequests({ verb }) && probability) parameters.probability = readProbability(probability);
   const [, member] = VERBS[verb];
   if (member) parameters[member] = readNumber(LABELS[member], amount);
   return parameters;

@@ -27,8 +27,15 @@ export const checkbox = (label, checked, onchange) =>
     label,
   );
 
-// Returns the number that was typed into the field with this label. `Number` would turn "30%" into NaN, which JSON sends as null.
+// Returns the number that was typed into the field with this label. `Number` would turn "2s" into NaN, which JSON sends as null.
 export function readNumber(label, text) {
-  if (!/^(\d+\.?\d*|\.\d+)$/.test(text)) throw new Error(`${label} must be a number such as 2 or 0.3, not "${text}".`);
+  if (!/^(\d+\.?\d*|\.\d+)$/.test(text)) throw new Error(`${label} must be a number such as 2, not "${text}".`);
   return Number(text);
+}
+
+export function readProbability(text) {
+  const [, digits, percent] = text.match(/^(\d+\.?\d*|\.\d+) ?(%?)$/) ?? [];
+  const probability = Number(percent ? `${digits}e-2` : digits);
+  if (!(probability <= 1)) throw new Error(`Probability must be between 0 and 1, such as 0.3 or 30%, not "${text}".`);
+  return probability;
 }

@@ -27,6 +27,7 @@ export const OF_FILTERS = [
   ["attribute_not_exists", "does not exist"],
 ];
 const VALUE_TYPES = [
+  ["", "type?"],
   ["S", "string"],
   ["N", "number"],
   ["BOOL", "true/false"],
@@ -165,7 +166,8 @@ export class FindForm {
     const { form, table } = this;
     const sort = keyParts(table, form.index, "RANGE");
     const input = (name, hints) =>
-      textInput({ ...hints, value: form[name], oninput: (event) => (form[name] = event.target.value) });
+      textInput({ ...hints, value: form[name], oninput: (event) => this.#change(form, name, event.target.value) });
+    const isQuery = keyParts(table, form.index, "HASH").every(([, n]) => form[`partition${n}`] !== "");
     return h(
       "div.conditions",
       { key: "conditions" },
@@ -191,10 +193,11 @@ export class FindForm {
       sort.length > 0 &&
         h(
           "label.check",
-          { key: "order" },
+          { key: `order-${isQuery}`, title: !isQuery && "A Scan has no order. Enter a partition key." },
           h("input", {
             type: "checkbox",
-            checked: form.descending,
+            disabled: !isQuery,
+            checked: isQuery && form.descending,
             onchange: (event) => (form.descending = event.target.checked),
           }),
           "Descending",
@@ -224,7 +227,7 @@ export class FindForm {
   }
 
   #addFilter() {
-    this.form.filters.push(newFilter("", "=", "S", "", ""));
+    this.form.filters.push(newFilter("", "=", "", "", ""));
     this.draw();
     this.element.querySelector(".filter:last-child input").focus();
   }
@@ -245,7 +248,7 @@ export class FindForm {
         this.form.filters.filter((each) => each !== filter),
       );
     const hasValue = !filter.comparison.startsWith("attribute_");
-    const chooseType = (event) => (filter.type = event.target.value);
+    const chooseType = (event) => Object.assign(filter, { type: event.target.value, isChosen: true });
     return h(
       "div.filter",
       { key: filter.key },
@@ -268,20 +271,30 @@ export class FindForm {
     return this.suggested.paths;
   }
 
+  #valuesAt(path) {
+    const steps = readPath(path);
+    return this.rows().flatMap((row) => valueAt(row, steps) ?? []);
+  }
+
+  // Returns the one type that the items have at a path, or that its members have. Returns "" if they do not tell.
+  #typeAt(path) {
+    const members = this.#valuesAt(path).flatMap((value) => value.L ?? value);
+    const types = new Set(members.map((value) => typeOf(value).replace(/^([SNB])S$/, "$1")));
+    types.delete("NULL"); // it stands for a missing value of any type
+    const defined = this.table.AttributeDefinitions.find((each) => writeName(each.AttributeName) === path);
+    if (!types.size) return defined?.AttributeType ?? "";
+    const [type] = types;
+    return types.size === 1 && isAmong(VALUE_TYPES, type) ? type : "";
+  }
+
   // An input that suggests the paths that the items have, and chooses the type that the attribute has in them.
   #attribute(filter) {
     const onchange = ({ target }) => {
-      const find = (path) => {
-        const steps = readPath(path);
-        const found = this.rows().find((row) => valueAt(row, steps));
-        return found && valueAt(found, steps);
-      };
+      const find = (path) => this.#valuesAt(path).length > 0;
       // A name with a dot may be typed without quotes, if the items have it and not the path.
       if (!find(target.value) && find(writeName(target.value))) target.value = writeName(target.value);
       filter.attribute = target.value;
-      const value = find(filter.attribute);
-      const type = value && typeOf(value);
-      if (VALUE_TYPES.some(([name]) => name === type)) filter.type = type;
+      filter.type = this.#typeAt(filter.attribute) || (filter.isChosen ? filter.type : "");
       this.draw();
     };
     const list = `${filter.key}-names`;

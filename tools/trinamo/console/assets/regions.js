@@ -73,17 +73,19 @@ class RegionsPage {
   region(region) {
     const others = this.regions.filter((each) => each !== region);
     const outages = this.faults.filter((fault) => fault.region === region);
-    const isAlone = (group) => group.length === 1 && group[0] === region;
-    const cuts = this.faults.filter((fault) => fault.groups?.some(isAlone));
-    const state = outages.length ? "down" : cuts.length ? "cut off" : "";
-    const button = (name, text, title, onclick) => h(name, { onclick, title, "aria-label": `${text} ${region}` }, text);
+    // Of two Regions that are each alone, the first has been cut off.
+    const cuts = this.faults.filter((fault) => fault.groups?.find((group) => group.length === 1)?.[0] === region);
+    const separates = (other) => (fault) => fault.groups?.filter((group) => group.includes(region) || group.includes(other)).length > 1;
+    const unreachable = others.filter((other) => this.faults.some(separates(other)));
+    const state = outages.length ? "down" : unreachable.length ? `cannot reach ${unreachable.join(", ")}` : "";
+    const button = (name, text, title, onclick) => h(`${name}.toggle`, { onclick, title, "aria-label": `${text} ${region}` }, text);
     const end = (faults) => (event) => this.end(event, faults.map((fault) => fault.id));
     const cut = (event) => this.start(event, { verb: "partition_regions", groups: [[region], others] });
     const stop = (event) => this.start(event, { verb: "region_outage", region });
     const canCut = !this.shown.shared && others.length > 0;
     return h(
       "div.card",
-      { key: region, class: state && "dead" },
+      { key: region, class: outages.length + cuts.length > 0 && "dead" },
       h("div", h("b", region), h("span.faint", ` ${state}`)),
       h("span.space"),
       cuts.length

@@ -23,7 +23,7 @@ export function timeToLive({ place, table: TableName }, replicas) {
   const turnOn = () => {
     const input = textInput({ value: "expires", required: true, autofocus: true });
     const hint = `The attribute that holds the expiration time, in seconds since the Unix epoch. ${EFFECT}`;
-    const save = (submit) => submit({}, (writer) => set(writer, input.value, true));
+    const save = (submit) => submit({}, (writer) => set(writer, input.value.trim(), true));
     const fields = field("Attribute", input, hint);
     openForm("Time to Live (TTL)", { target: { ...target, replicas: replicas() }, fields, verb: "Turn on", save });
   };

@@ -63,6 +63,10 @@ export async function sendControl(place, method, name, parameters, query = "") {
     await sign(method, `/_trinamo/${name}`, query, headers, body ?? "", "dynamodb", isOfServer ? place : keysOf(place));
   }
   const [response, answer] = await send(method, `/_trinamo/${name}${query ? `?${query}` : ""}`, headers, body);
+  if (response.status === 401 && answer.error?.includes("Bearer")) {
+    const problem = place.controlToken ? "The control token is wrong. Correct" : "This needs the server's control token. Enter";
+    throw new Refused(401, "", `${problem} it under Access keys.`, answer);
+  }
   if (!response.ok && name !== "health") throw new Refused(response.status, "", answer.error, answer);
   return answer;
 }

@@ -27,7 +27,12 @@ function columns(points, step, now) {
 export function capacityPlot(title, series, kind, step, now) {
   const all = columns(step < 60 ? series.seconds : series.minutes, step, now);
   const provisioned = all.map(([end]) => series.provisioned.findLast(([since]) => since < end)?.[kind] ?? null);
-  const peak = Math.max(...all.map((column) => column[kind])) / step;
+  // Single seconds are known only for the last five minutes.
+  const seconds = series.seconds.filter(([time]) => time >= all[0][0] - step);
+  const most =
+    step < 60
+      ? `peak ${number(Math.max(0, ...seconds.map((point) => point[kind])))}`
+      : `highest ${step / 60}-minute average ${number(Math.max(...all.map((column) => column[kind])) / step)}`;
   const throttles = all.reduce((sum, column) => sum + column[kind + 2], 0);
   const highest = Math.max(...all.map((column) => (column[kind] + column[kind + 2]) / step), ...provisioned) || 1;
   const y = (value) => HEIGHT - (value / highest) * (HEIGHT - TOP);
@@ -42,7 +47,7 @@ export function capacityPlot(title, series, kind, step, now) {
   );
   const mode = provisioned.at(-1) === null ? ", on demand" : `, ${number(provisioned.at(-1))} provisioned`;
   const limit = series.provisioned.length ? mode : "";
-  const text = `peak ${number(peak)} per second${limit}${throttles ? `, ${number(throttles)} throttled` : ""}`;
+  const text = `${most} per second${limit}${throttles ? `, ${number(throttles)} throttled` : ""}`;
   const size = { viewBox: `0 0 ${COLUMNS * WIDTH} ${HEIGHT}`, preserveAspectRatio: "none" };
   return h(
     "figure",
@@ -71,7 +76,7 @@ export function heatMap(partitions, now) {
   const cell = (each, at) => {
     const [, read, write, ...throttles] = each;
     const throttled = throttles[0] + throttles[1];
-    const text = `${number(read / HEAT_STEP)} read and ${number(write / HEAT_STEP)} write units per second`;
+    const text = `${number(read / HEAT_STEP)} read and ${number(write / HEAT_STEP)} write units per second on average`;
     const opacity = throttled ? 1 : 0.12 + (0.88 * load(each)) / highest;
     return (
       isUsed(each) &&
