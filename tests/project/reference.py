@@ -18,6 +18,7 @@ from project import api_pages, fault_tools, topics, variables
 from project.api_pages import names
 from project.public_surface import control_routes
 from trinamo.advice.findings import Rule
+from trinamo.base.commands import DELETED_BY_RESET, KEPT_BY_RESET
 from trinamo.chaos.rules import KINDS
 from trinamo.cli.main import trinamo
 from trinamo.faults.verbs import ALIASES, KNOWN, NETWORK_DELAY, VERBS
@@ -207,6 +208,9 @@ def filled(block: re.Match[str]) -> str:
         "faults": faults,
         "internal variables": lambda: [listed(variables.INTERNAL)],
         "pytest options": pytest_options,
+        "reset": lambda: [
+            f"`POST /_trinamo/reset` removes {DELETED_BY_RESET}. It also sets the clock back.\n{KEPT_BY_RESET}"
+        ],
         "routes": partial(routes, of_adapters=False),
         "routes of adapters": partial(routes, of_adapters=True),
         "simulated faults": simulated_faults,

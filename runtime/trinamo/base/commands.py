@@ -16,7 +16,7 @@ DELETED_BY_RESET: Final = (
     f"auto scaling targets, {STATE_DELETED_BY_RESET}"
 )
 KEPT_BY_RESET: Final = (
-    "Named snapshots, the adviser's findings, and the triggers of --trigger and --function stay."
+    "Named snapshots, the adviser's findings, and the triggers of the server's command line stay."
 )
 
 

@@ -31,7 +31,7 @@ export function alertRow({ faults, offset, lost }, keepsRoom) {
     others.length > 0 && alert("", "cluster", count(others.length, "active fault"), names),
     offset > 0 && alert("", "cluster", `Clock is ${duration(offset)} ahead`),
   ].filter(Boolean);
-  if (!alerts.length) return keepsRoom && h("div.calm", { key: "calm" }, "No faults are active");
+  if (!alerts.length) return keepsRoom && h("div.calm", { key: "calm" }, "No alerts");
   return h("div.alerts", { key: "alerts", role: "status" }, alerts);
 }
 
