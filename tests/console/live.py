@@ -2,11 +2,19 @@
 
 import time
 
-from console.browser import POLL_SECONDS, WAIT_SECONDS_MAX
+import boto3
+from botocore.config import Config
 
-# All that a page says about the data, without durations. A grid has only its visible rows, so their number is added.
+from console.browser import POLL_SECONDS, WAIT_SECONDS_MAX
+from console.user import HOME, User
+
+STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+
+# All that a page says about the data, without milliseconds and the time in an error.
+# A grid has only its visible rows, so their number is added.
 _FACTS = """
-const texts = (selector) => [...document.querySelectorAll(selector)].map((each) => each.innerText);
+const texts = (selector) => [...document.querySelectorAll(selector)].map((each) => each.innerText.replace(/\\S+T\\S+Z/, ""));
 return {
   place: document.querySelector("#top select")?.value,
   tables: texts("nav.list li"),
@@ -18,6 +26,17 @@ return {
   problems: texts(".problem").filter(Boolean),
 };
 """
+
+
+def client(server, region=HOME, key="any"):
+    keys = {"aws_access_key_id": key, "aws_secret_access_key": "any"}
+    config = Config(retries={"total_max_attempts": 1})
+    return boto3.client("dynamodb", endpoint_url=server.url, region_name=region, config=config, **keys)
+
+
+def create(db, name="ledger"):
+    User.create(db, name, StreamSpecification=STREAM)
+    db.update_continuous_backups(TableName=name, **RECOVERY)
 
 
 def facts(browser):
@@ -40,5 +59,6 @@ def check_equals_reload(browser, other):
     deadline = time.monotonic() + WAIT_SECONDS_MAX
     while facts(browser) != facts(other) and time.monotonic() < deadline:
         time.sleep(POLL_SECONDS)
-    assert facts(browser) == facts(other)
+    shown, reloaded = facts(browser), facts(other)
+    assert shown == reloaded, f"the page shows\n{shown}\nbut a reload shows\n{reloaded}"
     other.open("about:blank")

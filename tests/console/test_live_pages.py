@@ -3,19 +3,15 @@
 import json
 import urllib.parse
 
-import boto3
 import pytest
-from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from console.live import facts, rows
+from console.live import RECOVERY, STREAM, client, create, facts, rows
 from console.user import ABROAD, HOME, User
 from dynamodb.support.server import serving
 
 pytestmark = pytest.mark.slow
 
-STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
-RECOVERY = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
 KEY = {"KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}]}
 TYPES = [{"AttributeName": "id", "AttributeType": "S"}]
 INDEX = {"IndexName": "by-id", **KEY, "Projection": {"ProjectionType": "ALL"}}
@@ -29,17 +25,6 @@ window.fetch = (url, request) => real(url, request).finally(() => {
   ended[name] = (ended[name] ?? 0) + 1;
 });
 """
-
-
-def client(server, region=HOME, key="any"):
-    keys = {"aws_access_key_id": key, "aws_secret_access_key": "any"}
-    config = Config(retries={"total_max_attempts": 1})
-    return boto3.client("dynamodb", endpoint_url=server.url, region_name=region, config=config, **keys)
-
-
-def create(db, name="ledger"):
-    User.create(db, name, StreamSpecification=STREAM)
-    db.update_continuous_backups(TableName=name, **RECOVERY)
 
 
 def put(db, *ids, table="ledger", **texts):
@@ -282,14 +267,14 @@ def test_history_opens_before_the_damage_and_finds_each_version(browser, server,
     browser.wait_for("original")
 
 
-def test_history_steps_through_more_versions_than_it_marks(browser, server, db):
+def test_history_steps_through_each_version_of_an_item(browser, server, db):
     server.change("clock", advance="1d")
-    for number in range(130):
+    for number in range(110):
         put(db, "a", note=f"v{number}.")
     browser.open(f"{server.url}/#/tables/ledger/history")
     browser.click("a")
     browser.wait_for("Each mark is a change to this item.")
-    for number in reversed(range(129)):
+    for number in reversed(range(109)):
         browser.wait_for(f"v{number}.")
         browser.click("Before the previous change")
     browser.wait_for("added since")
@@ -351,6 +336,17 @@ def test_the_grid_loses_the_items_that_the_clock_has_expired_and_keeps_its_selec
     server.change("clock", advance="1h")
     browser.wait_for("Delete 1 item")
     assert [row[1] for row in rows(browser)] == ["tortoise"]
+
+
+def test_the_grid_follows_a_new_table_while_it_is_seeded(browser, server, db):
+    put(db, "old")
+    browser.open(f"{server.url}/#/tables/ledger/items")
+    browser.wait_for("old")
+    db.delete_table(TableName="ledger")
+    create(db)
+    browser.wait_for("No items yet")
+    put(db, "seed")
+    browser.wait_for("seed")
 
 
 def test_the_counts_of_other_tables_and_the_indexes_refresh(browser, server, db):

@@ -43,6 +43,7 @@ class TablesPage {
       // Keys with a policy may read a table, but not the status.
       await Promise.all([this.tables.describe(this.chosen), readNamespace().catch(() => null)]);
       if (this.element.isConnected) this.#drawTable(); // or else the URL is that of another page
+      this.hasDrawn = true;
     };
     [this.names] = await Promise.all([listTables(this.place), this.chosen !== undefined && showChosen()]);
     this.#drawList();
@@ -100,6 +101,7 @@ class TablesPage {
     else {
       this.shown = new Part(this.place, table, this.refresh, this.parameters);
       this.parameters = undefined;
+      if (this.hasDrawn) this.shown.followSeeding?.();
       this.shownId = table.TableId;
       this.content.replaceChildren(h("header.table-head"), this.shown.element);
     }
