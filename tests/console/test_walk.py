@@ -1,11 +1,18 @@
-"""A seeded walk through the console. Each chore has a slip or a slow response, and then all tables are compared."""
+"""A seeded walk through the console. Each chore has a slip or a slow response, and then all tables are compared.
+
+A second walk disturbs the server, and compares the page that has stayed open with a reload.
+"""
 
 import json
 import random
 import urllib.parse
+from contextlib import closing
 
 import pytest
 
+from console.browser import browsing
+from console.disturbances import DISTURBANCES, Scene
+from console.live import check_equals_reload
 from console.user import IDS, REGIONS, TABLES, User
 
 pytestmark = pytest.mark.slow
@@ -146,4 +153,26 @@ def test_only_what_the_user_asked_for_changes(browser, server, seed):
         chore(user, rng, region, table)
         user.check()
         user.restock()
+    assert [each for each in browser.errors() if "Failed to load resource" not in each] == []
+
+
+@pytest.fixture(scope="module")
+def second_browser(browser):
+    with browsing("--window-size=1200,900") as opened:
+        yield opened
+
+
+@pytest.mark.parametrize(
+    "page", ["streams/ledger", "requests", "tables/ledger/items", "tables/ledger/history"]
+)
+def test_an_open_page_equals_a_reload_after_each_disturbance(browser, second_browser, tmp_path, page):
+    rng = random.Random(page)
+    with closing(Scene(browser, rng, tmp_path)) as scene:
+        scene.is_feed = not page.startswith("tables")
+        browser.open(f"{scene.server.url}/#/{page}?region={REGIONS[0]}")
+        for disturb in rng.sample(DISTURBANCES, len(DISTURBANCES)):
+            print(disturb.__name__)
+            disturb(scene)
+            check_equals_reload(browser, second_browser)
+        browser.open("about:blank")
     assert [each for each in browser.errors() if "Failed to load resource" not in each] == []
