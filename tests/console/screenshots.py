@@ -131,6 +131,26 @@ def take(browser: Browser, name: str, seconds: float = 1.0) -> None:
     (FOLDER / f"console-{name}.png").write_bytes(browser.screenshot())
 
 
+def take_tables(browser: Browser, server: Server, dynamodb: Any) -> None:
+    """Take the picture of the table to which the README's code writes, with that item first."""
+    keys = [{"AttributeName": "id", "KeyType": "HASH"}]
+    defined = [{"AttributeName": "id", "AttributeType": "S"}]
+    trades = dynamodb.create_table(
+        TableName="trades", KeySchema=keys, AttributeDefinitions=defined, BillingMode="PAY_PER_REQUEST"
+    )
+    trades.put_item(Item={"id": "t1", "price": 281})
+    rng = random.Random(5)
+    for number in range(2, 10):
+        price = rng.randint(240, 320)
+        fills = [{"price": price, "quantity": rng.randint(1, 9) * 10} for _ in range(rng.randint(1, 3))]
+        details = {"symbol": rng.choice(("ACME", "INIT", "WAVE")), "side": rng.choice(("buy", "sell"))}
+        trades.put_item(Item={"id": f"t{number}", "price": price, **details, "fills": fills})
+    browser.open(f"{server.url}/#/tables/trades/items?sort=id")
+    browser.wait_until("return document.querySelector('.nested')")
+    browser.script("document.querySelectorAll('.nested')[1].click()")
+    take(browser, "tables")
+
+
 def take_question(browser: Browser) -> None:
     browser.click("Indexes and settings")
     browser.click("Delete all items")
@@ -171,7 +191,7 @@ def take_history(browser: Browser, server: Server, dynamodb: Any) -> None:
             Item={"name": name, "price": price, "stock": rng.randint(1, 40), "warehouse": rng.choice(CITIES)}
         )
     server.change("clock", advance="20m")
-    for item in table.scan()["Items"]:
+    for item in (each for each in table.scan()["Items"] if each["name"] != "Mug"):
         table.put_item(Item={**item, "price": item["price"] * 10_000, "unit": "cents"})
     table.delete_item(Key={"name": "Mug"})
     table.put_item(Item={"name": "migration-lock", "owner": "deploy"})
@@ -224,10 +244,8 @@ def main() -> None:
             browser.wait_for("#PROFILE")
             take(browser, "collections")
             browser.click("Grid")
+            take_tables(browser, server, dynamodb)
             browser.open(f"{server.url}/#/tables/orders/items?pk=c-104&sort=total&order=desc")
-            browser.wait_until("return document.querySelector('.nested')")
-            browser.script("document.querySelectorAll('.nested')[2].click()")
-            take(browser, "tables")
             take_question(browser)
             browser.click("Requests")
             take(browser, "requests", LOAD_SECONDS)
