@@ -25,7 +25,15 @@ class Office:
         command = [sys.executable, "-SB", "test_office.py", *tests]
         variables |= {"ADAPTER": "header repeats" if repeats else "header", "GITHUB_STEP_SUMMARY": "step"}
         return launch(
-            [Path(sys.executable).with_name("trinamo"), "run", "--init=shop.json", *flags, "--", *command],
+            [
+                Path(sys.executable).with_name("trinamo"),
+                "run",
+                "-v",
+                "--init=shop.json",
+                *flags,
+                "--",
+                *command,
+            ],
             cwd=self.folder,
             env=os.environ | variables,
             text=True,

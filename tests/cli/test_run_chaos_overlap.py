@@ -88,7 +88,7 @@ def chaos_under(name, tmp_path, first, later, *more, suite=SUITE):
     (tmp_path / "test_shop.py").write_text(suite.format(first=first, later=later))
     (runner := tmp_path / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" -SB test_shop.py\n')
     runner.chmod(0o755)
-    flags = "--init", "shop.json", "--chaos", "--chaos-only", "lost_answer"
+    flags = "--init", "shop.json", "--chaos", "-v", "--chaos-only", "lost_answer"
     return project.trinamo("run", *flags, *more, "--", f"./{name}", "test", tells="")
 
 

@@ -333,7 +333,7 @@ def test_a_short_report_names_the_function_of_advice_and_shows_an_accept_comment
 
 @pytest.mark.parametrize("confirmed", [True, False])
 def test_a_short_report_names_the_callers_of_a_helper_in_another_file(confirmed):
-    helper = found("short_pages", "rows:1 all_rows:5", path="db.py", confirmed=confirmed)
+    helper = found("empty_pages", "rows:1 all_rows:5", path="db.py", confirmed=confirmed)
     test = Location("test_inn.py", 3, in_test=True)
     callers = [(test,), *(stack(f"a:{line} route:{90 + line}") for line in (7, 8, 9))]
     findings = [attrs.evolve(helper, lines=helper.lines + each) for each in callers]
@@ -378,13 +378,46 @@ def test_terminal_shows_every_confirmed_bug_and_the_best_advice_and_counts_the_r
     report = report_of(findings)
     lines = [each.text for each in report_lines(report.new(), "--html", verbose_flag="-vv")]
     assert sum(": confirmed: " in each for each in lines) == 7
-    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 6, 3]
-    assert lines[-1] == (
-        "Not shown: 5 more pieces of advice (1 stale_reads, 1 short_pages, 1 scan-for-query, 2 race)."
-        " To see all advice, use -vv or --html."
-    )
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 6, 7, 8, 10, 3, 2, 1]
+    assert lines[-4] == "Advice in short (-vv or --html shows more):"
+    assert [each.rpartition("[")[2] for each in lines[-3:]] == [
+        "race]; also at inn.py:4, inn.py:5",
+        "stale_reads]",
+        "short_pages]",
+    ]
+    in_full = [each.text for each in report_lines(report.new(), "--html", all_advice=True)]
+    assert sum(": advice: " in each for each in in_full) == 10
+    assert not any(each.startswith("Advice in short") for each in in_full)
     assert len(json.loads(sarif_text(report, [], []))["runs"][0]["results"]) == 17
     assert html_text(report, [], []).count('<section class="finding"') == 17
+
+
+@pytest.mark.parametrize(("kind", "in_full"), [("short_pages", 0), ("lost_answer", 5)])
+def test_much_advice_of_one_kind_ends_in_one_line(kind, in_full):
+    findings = [found(kind, f"a:{line}", confirmed=False, lacks_trigger=True) for line in range(1, 21)]
+    lines = [each.text for each in report_lines(report_of(findings).new(), "--html")]
+    assert sum(": advice: " in each for each in lines) == in_full + 1
+    assert lines[-1].startswith(f"inn.py:{in_full + 1}: advice: ")
+    assert lines[-1].endswith(f"inn.py:{in_full + 6} and {14 - in_full} more")
+    assert in_full or len(lines) == 2
+
+
+@pytest.mark.parametrize(
+    ("confirmed", "labels"),
+    [(True, "code in seen expected actual fix more repeat"), (False, "code seen fix more repeat")],
+)
+def test_a_finding_has_all_its_rows_only_on_request(confirmed, labels):
+    texts = {"request": "Query {}", "why": "Lag.", "fix": "Wait.", "repeat": "pytest", "test": "test_a"}
+    finding = attrs.evolve(
+        found("index_lag", "a:1", confirmed=confirmed), expected=("1",), actual=("2",), **texts
+    )
+
+    def shown(flag):
+        lines = report_lines(report_of([finding]).new(), "--html", verbose_flag=flag)
+        return " ".join(each.text.split(":")[0].strip() for each in lines[1:] if each.text[2] != " ")
+
+    assert shown("-v") == labels
+    assert shown("") == "code in request seen expected actual why fix more tests repeat"
 
 
 def test_a_page_that_is_likely_to_fill_comes_before_weak_advice():
@@ -467,8 +500,8 @@ def test_error_names_the_invalid_entry_of_a_baseline(change):
 
 
 def test_the_terminal_shows_advice_of_each_rule_before_it_repeats_one():
-    kinds = [*["index_lag"] * 6, "race", "race", "short_pages"]
+    kinds = [*["index_lag"] * 6, "half_done", "half_done", "swallowed_error"]
     report = report_of([found(kind, f"a:{line}", confirmed=False) for line, kind in enumerate(kinds, 1)])
     lines = [each.text for each in report_lines(report.new(), "--html")]
-    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [1, 7, 9, 2, 8]
-    assert lines[-1].startswith("Not shown: 4 more pieces of advice (4 index_lag).")
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [1, 7, 9, 2, 8, 3]
+    assert lines[-1].endswith("[index_lag]; also at inn.py:4, inn.py:5, inn.py:6")

@@ -11,7 +11,7 @@ def test_a_flag_that_was_given_is_not_suggested():
     findings = [found("race", f"book:{line}", confirmed=line < 40) for line in range(1, 60)]
     text = "\n".join(each.text for each in report_lines(report_of(findings).new(), ""))
     assert "The HTML report has all details." in text
-    assert text.endswith("To see all advice, use the HTML report.")
+    assert "Advice in short (the HTML report shows more):" in text
 
 
 def test_the_index_names_the_functions():

@@ -10,7 +10,7 @@ from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
 
-COMMAND = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer", "--", "vitest", "run")
+COMMAND = ("trinamo", "run", "--chaos", "-v", "--chaos-only", "lost_answer", "--", "vitest", "run")
 APP = """
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";

@@ -51,6 +51,6 @@ def test_a_default_that_overwrites_the_write_of_a_later_call_is_confirmed(worksp
         (tmp_path / name).write_text(text)
     project = Project(workspace, tmp_path)
     project.configure(init="tills.json")
-    command = ("trinamo", "run", "--chaos", "--chaos-only", "race", "--", "vitest", "run")
+    command = ("trinamo", "run", "--chaos", "-v", "--chaos-only", "race", "--", "vitest", "run")
     output = " ".join(project.run(*command, status=1).split())
     assert "B, a call of setCurrency, ran after" in output

@@ -17,7 +17,7 @@ RUNNERS = {
     "ava": ("ava", f"--node-arguments={HOOK}", "--timeout=2m"),
     "node:test": ("node", HOOK, "--test"),
 }
-CHAOS = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer")
+CHAOS = ("trinamo", "run", "--chaos", "-v", "--chaos-only", "lost_answer")
 
 
 @pytest.fixture

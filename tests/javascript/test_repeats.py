@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.slow, needs("node")]
 
 def chaos(project, kind, *command, status=1, **variables):
     """Two extra executions are too few for a finding by reruns."""
-    flags = ("--chaos", "--chaos-only", kind, "--chaos-runs", "2")
+    flags = ("--chaos", "-v", "--chaos-only", kind, "--chaos-runs", "2")
     return project.run("trinamo", "run", *flags, "--", *command, status=status, **variables)
 
 

@@ -103,7 +103,7 @@ def ordinary_marks(workspace):
 def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace, ordinary_marks, runner):
     has_spies = runner in ("vitest", "jest")
     files = [*FILES, *["spies"] * has_spies]
-    flags = ("--chaos", "--chaos-only", "lost_answer,throttle,rejected_request")
+    flags = ("--chaos", "-v", "--chaos-only", "lost_answer,throttle,rejected_request")
     output, marks = run(workspace, runner, files, *flags, status=1)
 
     allowed = {each: marks.pop(each) for each in list(marks) if each.startswith(("announced", "reported"))}
@@ -136,7 +136,7 @@ def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace,
 
 
 def test_a_rerun_of_a_whole_test_is_stopped_before_an_effect(workspace):
-    flags = ("--chaos", "--chaos-only", "lost_answer")
+    flags = ("--chaos", "-v", "--chaos-only", "lost_answer")
     output, marks = run(workspace, "node:test", ["reruns", "unexamined"], *flags, status=1)
     assert marks == Counter(["hook-before", "first-promise", "hook-after", "uploads/keep.txt"]), output
     assert re.search(r"alerts after an error connects to 127.0.0.1:\d+ at src/ways.js", output), output
@@ -145,7 +145,7 @@ def test_a_rerun_of_a_whole_test_is_stopped_before_an_effect(workspace):
 
 
 def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
-    flags = ("--chaos", "--chaos-allow-effects", "--chaos-only", "lost_answer,rejected_request")
+    flags = ("--chaos", "-v", "--chaos-allow-effects", "--chaos-only", "lost_answer,rejected_request")
     output, marks = run(workspace, "ava", ["flag"], *flags, status=1)
     assert marks.keys() == {"archived-u1,u2", "uploads/keep.txt"}, output
     assert marks["archived-u1,u2"] > 2
@@ -157,7 +157,7 @@ def test_the_flag_allows_repeats_but_no_made_up_input(workspace):
     "runner", ["mocha", *(pytest.param(each, marks=pytest.mark.soak) for each in ("vitest", "jest"))]
 )
 def test_nothing_sends_what_repeats_have_queued_and_no_cleanup_is_lost(workspace, runner):
-    flags = ("--chaos", "--chaos-only", "lost_answer,throttle,rejected_request")
+    flags = ("--chaos", "-v", "--chaos-only", "lost_answer,throttle,rejected_request")
     output, marks = run(workspace, runner, ["queues"], *flags, status=1)
     mailed = ["mailed-same-test", "mailed-usual-hook", "mailed-library", "mailed-unawaited"]
     assert marks == Counter([*mailed, "uploads/keep.txt"]), output
@@ -172,7 +172,7 @@ def test_nothing_sends_what_repeats_have_queued_and_no_cleanup_is_lost(workspace
 
 
 def test_a_later_allowed_effect_gets_no_made_up_input_and_a_warning_is_shown_once(workspace):
-    flags = ("--chaos", "--chaos-allow-effects", "--chaos-budget=3600")
+    flags = ("--chaos", "-v", "--chaos-allow-effects", "--chaos-budget=3600")
     output, marks = run(workspace, "mocha", ["newsletter"], *flags, "--chaos-only=race,rejected_request")
     mailed = {f"mailed-{each}" for each in ("e1", "e2", "s1", "s2")}
     assert marks.keys() - {"mailed-a"} == {*mailed, "uploads/keep.txt"}, output
@@ -220,7 +220,7 @@ def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(wor
     (project.temporary / "last-error.txt").write_text("old")
     os.utime(project.temporary / "last-error.txt", (4e9, 4e9))  # its time does not show who wrote it
     output = project.run(
-        "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
+        "trinamo", "run", "--chaos", "-v", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
     assert (project.folder / "journal.txt").read_text().split() == ["file", "promise", "child"], output
     assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output

@@ -18,7 +18,7 @@ def test_a_function_gets_the_changes_of_its_test(project, recorder, runner):
 
 
 def test_chaos_finds_nothing_in_correct_functions(project):
-    chaos = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer")
+    chaos = ("trinamo", "run", "--chaos", "-v", "--chaos-only", "lost_answer")
     output = project.run(*chaos, "--", "vitest", "run", "triggers")
     assert "no findings" in output
     assert "reran whole tests" in output

@@ -94,7 +94,7 @@ def run(project, flags, command):
 
 def assert_finds_the_unread_page(project, command, test, path=None, code=None, flags=()):
     """If a `path` is given, the finding must also name the line of that file that has the `code`."""
-    status, output, results = run(project, ["--chaos", *flags], command)
+    status, output, results = run(project, ["--chaos", "-v", *flags], command)
     found = [(each["ruleId"], each["level"], each["properties"]["tests"]) for each in results]
     assert (status, found) == (0, [("short_pages", "warning", [test])]), output
     assert "request:  Query {" in output

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import warm
 
+VERBOSE = "--verbosity=1", "-o", "verbosity_test_cases=-1"  # as -v, without a line for each test
 GUARD = """
 import os
 import sys
@@ -99,8 +100,12 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
     return printed
 
 
-def pytest_run(folder: Path, *arguments: str, **environment: str) -> str:
-    """Run pytest likewise."""
+def pytest_run(folder: Path, *arguments: str, is_short: bool = False, **environment: str) -> str:
+    """Run pytest likewise. Unless `is_short`, a report on findings has all advice, and the reason for each omission."""
     options = ["-q", "-p", "no:cacheprovider", "--rootdir", str(folder)]
+    if not is_short and any(
+        str(each).startswith(("--dynamodb-chaos", "--dynamodb-advice")) for each in arguments
+    ):
+        options += VERBOSE
     options += ["-o", "trio_mode=true", "-W", "error"]
     return python_run(folder, "-m", "pytest", *options, *arguments, **environment)

@@ -169,7 +169,7 @@ def trinamo_run(folder, test, *flags):
         "BillingMode": "PAY_PER_REQUEST",
     }
     write(folder, {"gate.py": GATE, "test_gate.py": test, "init.json": json.dumps({"tables": [table]})})
-    command = "run", "--init", "init.json", "--chaos", *flags, "--", sys.executable, "-m", "pytest"
+    command = "run", "--init", "init.json", "--chaos", "-v", *flags, "--", sys.executable, "-m", "pytest"
     return python_run(folder, "-m", "trinamo.cli.main", *command)
 
 

@@ -28,7 +28,7 @@ HINT = "no usable infrastructure template was found"
 
 def summary(folder, *arguments, files=None):
     write(folder, FILES | (files or {}))
-    output = run(folder, "--dynamodb-chaos", *arguments).output
+    output = run(folder, "--dynamodb-chaos", *arguments, is_short=True).output
     assert "chaos examined" in output, output
     return output
 
@@ -42,9 +42,8 @@ def test_a_project_without_a_template_hears_nothing_of_deployment(tmp_path):
 def test_the_hint_appears_on_request(tmp_path, flag):
     output = summary(tmp_path, flag)
     assert HINT in output
-    assert (
-        "if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform, name the templates" in output
-    )
+    remedy = "if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform, name the templates"
+    assert (remedy if flag == "-vv" else "(-vv says which and why)") in output
 
 
 def test_the_hint_appears_if_a_named_template_is_of_no_use(tmp_path):

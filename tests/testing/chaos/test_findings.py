@@ -70,7 +70,7 @@ def test_workers_that_find_the_same_line_fail_one_test(project):
     assert "1 finding: 1 confirmed, 0 advice\n" in output
     assert re.search(r"^FAILED .* - lost_answer at bank.py:4$", output, re.MULTILINE)
     assert "chaos examined 2 tests, " in output
-    assert "  skipped 1 test: only test code or fixtures send requests\n" in output
+    assert "  did not examine 1 test (-vv says which and why)\n" in output
     [result] = json.loads((project / "out/found.sarif").read_text())["runs"][0]["results"]
     assert (result["level"], result["properties"]["otherKinds"]) == ("error", ["applied-twice"])
     assert len(result["properties"]["tests"]) == 2
@@ -158,7 +158,7 @@ def test_a_baseline_is_recorded_in_one_process(project):
     assert len(json.loads((project / "known.json").read_text())["findings"]) == 2
 
 
-@pytest.mark.parametrize(("flags", "shown"), [((), 5), (("--dynamodb-fail-on-advice",), 8)])
+@pytest.mark.parametrize(("flags", "shown"), [((), 6), (("--dynamodb-fail-on-advice",), 8), (("-vv",), 8)])
 def test_the_terminal_shows_all_advice_that_fails_the_run(project, flags, shown):
     fees = "".join(FEE.replace("def fee", f"def fee{number}") for number in range(7))
     (project / "bank.py").write_text(BANK + fees)
@@ -166,7 +166,7 @@ def test_the_terminal_shows_all_advice_that_fails_the_run(project, flags, shown)
     (project / "test_bank.py").write_text(TESTS.replace('"fee"', names))
     _, output = run(project, "--dynamodb-advice", *flags)
     assert len(re.findall(r"^bank.py:\d+: advice", output, re.MULTILINE)) == shown, output
-    assert ("Not shown: 3 more pieces of advice (3 lost_answer)" in output) == (not flags)
+    assert ("Advice in short (-vv or --dynamodb-html=FILE shows more):" in output) == (not flags)
     assert "8 findings: 0 confirmed, 8 advice" in output
 
 

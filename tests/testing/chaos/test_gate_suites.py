@@ -145,7 +145,7 @@ def suite(request, tmp_path_factory):
         if request.param == "pytest":
             output = pytest_run(folder, "--trinamo", "--dynamodb-chaos-only=race", path, **variables)
         else:
-            command = "run", "--chaos", "--chaos-only=race", "--", sys.executable, "-m", "pytest", path
+            command = "run", "--chaos", "-v", "--chaos-only=race", "--", sys.executable, "-m", "pytest", path
             output = python_run(folder, "-m", "trinamo.cli.main", *command, **variables)
     executions = 1 + output.count("trinamo: chaos execution")
     return folder, output, Counter(each.removeprefix("/") for each in received), executions

@@ -220,7 +220,7 @@ def test_every_site_is_examined(result):
 
 
 def test_trinamo_run_examines_a_suite_that_only_mocks(result):
-    command = "run", "--chaos", "--", sys.executable, "-m", "pytest", "-k", "one_page"
+    command = "run", "--chaos", "-v", "--", sys.executable, "-m", "pytest", "-k", "one_page"
     output = python_run(result.folder, "-m", "trinamo.cli.main", *command)
     assert "[short_pages]" in output, output
     assert "chaos examined 1 test and 1 request site in 1 extra execution" in output, output

@@ -114,7 +114,7 @@ def test_the_summary_lists_what_wrappers_have_cost(polls):
 
 
 def test_a_rerun_of_the_whole_command_sees_the_error_of_a_wrapper(polls):
-    chaos = "trinamo.cli.main", "run", "--chaos", "--chaos-only=stale_reads"
+    chaos = "trinamo.cli.main", "run", "--chaos", "-v", "--chaos-only=stale_reads"
     output = python_run(polls.folder, "-m", *chaos, "--", sys.executable, "-m", "pytest", "-ktest_rerun")
     assert "did not examine 1 request site: a test's wrapper fails" in output, output
     assert "no verdict" in output, output
@@ -128,7 +128,7 @@ def test_the_tracer_of_coverage_hides_no_error_of_a_wrapper(polls, cache, monkey
     monkeypatch.setenv("COVERAGE_CORE", "ctrace")
     command = "-m", "pytest", "-ktest_rerun", "--cov=app"
     if is_whole_command:
-        chaos = "trinamo.cli.main", "run", "--chaos", "--chaos-only=stale_reads"
+        chaos = "trinamo.cli.main", "run", "--chaos", "-v", "--chaos-only=stale_reads"
         output = python_run(polls.folder, "-m", *chaos, "--", sys.executable, *command)
     else:
         output = python_run(polls.folder, *command, "--dynamodb-chaos-only=stale_reads")

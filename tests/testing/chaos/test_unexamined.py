@@ -96,5 +96,5 @@ def test_the_adviser_counts_large_requests(folder):
         assert LARGE in pytest_run(
             folder, "--dynamodb-advice", "-klarge", f"-odynamodb_endpoint={server.url}"
         )
-    command = "run", "--advice", "--", sys.executable, "-m", "pytest", "-klarge"
+    command = "run", "-v", "--advice", "--", sys.executable, "-m", "pytest", "-klarge"
     assert LARGE in python_run(folder, "-m", "trinamo.cli.main", *command)

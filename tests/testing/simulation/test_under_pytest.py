@@ -104,7 +104,7 @@ def test_the_corrections_pass_the_complete_sweep(bugs, which, count):
 
 @pytest.mark.parametrize(
     "options",
-    [pytest.param(["-n2"], marks=pytest.mark.soak), ["--trinamo", "--dynamodb-chaos-only=throttle"]],
+    [pytest.param(["-n2"], marks=pytest.mark.soak), ["--trinamo", "--dynamodb-chaos-only=throttle", "-vv"]],
     ids=str,
 )
 def test_it_works_with_the_rest_of_pytest_and_the_plugin(tmp_path, options):

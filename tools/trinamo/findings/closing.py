@@ -10,13 +10,8 @@ from trinamo.findings.pointers import explain_command, helper_file
 
 WRITERS_MAX: Final = 10
 
-_PRICE: Final = (
-    "A transaction has a price: while it holds an item, the item's plain writes can fail with"
-    " TransactionConflictException, and must retry that."
-)
-_RETRIES: Final = (
-    "No AWS SDK retries a conflict. For a helper that retries conflicts, throttles and unknown outcomes, run"
-)
+_PRICE: Final = "A transaction has a price: its items' plain writes must retry TransactionConflictException."
+_RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does, run"
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
     " db.transaction() do most of a fix for you."
@@ -44,7 +39,7 @@ def _other_writers(findings: Iterable[Finding]) -> str:
     lines = sorted({(line.path, line.line) for each in findings for line in each.plain_writers})
     names = [f"{path}:{line}" for path, line in lines[:WRITERS_MAX]]
     more = f" and {len(lines) - WRITERS_MAX:,} more" if len(lines) > WRITERS_MAX else ""
-    return f" The tests show such writes at {', '.join(names)}{more}." if names else ""
+    return f" There are such writes at {', '.join(names)}{more}." if names else ""
 
 
 def _helper(finding: Finding) -> str:

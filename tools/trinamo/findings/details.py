@@ -25,6 +25,20 @@ def rows_of(bug: Group) -> tuple[list[Row], list[Row]]:
     return _filled(_cause(bug)), _filled(_effect(bug))
 
 
+def short_rows_of(bug: Group) -> tuple[list[Row], list[Row]]:
+    """Leave out each row for which another one does: `code` for the request, `more` for the cause, `repeat` for the tests.
+
+    Advice has only `seen` as its evidence.
+    """
+    hidden = {"why", "alias", "involves"}
+    hidden |= {"request"} if bug.line is not None else set()
+    hidden |= {"tests"} if bug.first.repeat else set()
+    hidden |= set() if bug.first.confirmed else {"in", "through", "expected", "actual"}
+    before, after = ([row for row in rows if row.label not in hidden] for rows in rows_of(bug))
+    seen = Row("seen", [bug.first.evidence])  # without the count
+    return [seen if row.label == "seen" else row for row in before], after
+
+
 def tree_of(bug: Group) -> dict[str, Any]:
     before, after = rows_of(bug)
     if notes := list(closing_notes([bug])):

@@ -1,4 +1,4 @@
-"""Findings as text for a terminal: an index of the confirmed bugs and the best advice, and then as many details as fit."""
+"""Findings as text for a terminal: an index of the confirmed bugs and the best advice, as many details as fit, and a line for each other kind."""
 
 import textwrap
 from collections import Counter
@@ -9,9 +9,10 @@ from typing import Final, NamedTuple
 from trinamo.base.text import printable
 from trinamo.findings.bugs import Group
 from trinamo.findings.closing import closing_notes
-from trinamo.findings.details import Row, named, rows_of
+from trinamo.findings.details import Row, named, rows_of, short_rows_of
 from trinamo.findings.model import Step
 from trinamo.findings.pointers import explain_command
+from trinamo.findings.yields import is_of_a_rare_kind
 
 WIDTH: Final = 100
 LISTED_MAX: Final = 10  # tests or lines under a finding
@@ -20,6 +21,7 @@ LINES_MAX: Final = 210  # a longer report gets shorter details
 
 _SHORT_WIDTH: Final = 140
 _CALLERS_MAX: Final = 2  # in a short heading
+_PLACES_MAX: Final = 5  # after the first, in the one line of a kind
 _INDENT: Final = " " * 12
 _COLUMN: Final = 45  # the width of one caller's steps
 
@@ -60,18 +62,22 @@ def report_lines(
 ) -> list[Printed]:
     """Return the report on sorted bugs.
 
-    `html_flag` writes the full report, and is empty if it was given. `verbose_flag` leads to `all_advice`.
+    `html_flag` writes the full report, and is empty if it was given. `verbose_flag` shows every row and all advice,
+    and is empty if it was given.
     """
     confirmed = sum(bug.first.confirmed for bug in bugs)
-    bugs = [*bugs[:confirmed], *_in_turns(bugs[confirmed:])]
-    shown = len(bugs) if all_advice else confirmed + ADVICE_MAX
-    closing = list(map(Printed, closing_lines(bugs[:shown])))
+    advice = list(_in_turns(bugs[confirmed:]))
+    likely = [bug for bug in advice if not all(map(is_of_a_rare_kind, bug.findings))][:ADVICE_MAX]
+    shown = [*bugs[:confirmed], *(advice if all_advice else likely)]
+    closing = list(map(Printed, closing_lines(shown)))
     closing = [Printed(""), *closing] if closing else []
-    lines = _fitted(bugs[:shown], html_flag, LINES_MAX - len(closing))
-    if rest := bugs[shown:]:
+    lines = [*_fitted(shown, html_flag, LINES_MAX - len(closing), is_short=bool(verbose_flag)), *closing]
+    in_full = set(map(id, shown))
+    if rest := [bug for bug in bugs if id(bug) not in in_full]:
         flags = " or ".join(filter(None, [verbose_flag, html_flag or "the HTML report"]))
-        lines += [Printed(""), Printed(f"{_counted_rest(rest)}. To see all advice, use {flags}.")]
-    return [*lines, *closing]
+        lines += [Printed("")] * bool(lines)
+        lines += [Printed(f"Advice in short ({flags} shows more):"), *_one_line_each(rest)]
+    return lines
 
 
 def _in_turns(advice: Sequence[Group]) -> Iterator[Group]:
@@ -84,14 +90,18 @@ def _in_turns(advice: Sequence[Group]) -> Iterator[Group]:
     return (advice[at] for _, at in sorted(turns))
 
 
-def _counted_rest(rest: Sequence[Group]) -> str:
-    kinds = ", ".join(f"{count:,} {kind}" for kind, count in Counter(bug.first.kind for bug in rest).items())
-    return printable(f"Not shown: {counted(len(rest), 'more piece')} of advice ({kinds})")
+def _one_line_each(advice: Sequence[Group]) -> Iterator[Printed]:
+    """Yield a line for each kind, with its places."""
+    for kind in dict.fromkeys(bug.first.kind for bug in advice):
+        first, *others = (bug for bug in advice if bug.first.kind == kind)
+        places = ", ".join(bug.place for bug in others[:_PLACES_MAX])
+        more = f" and {len(others) - _PLACES_MAX:,} more" if len(others) > _PLACES_MAX else ""
+        yield Printed(headline(first) + (printable(f"; also at {places}{more}") if others else ""))
 
 
-def _fitted(bugs: Sequence[Group], html_flag: str, room: int) -> list[Printed]:
+def _fitted(bugs: Sequence[Group], html_flag: str, room: int, *, is_short: bool) -> list[Printed]:
     index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
-    if len(lines := [*index, *_in_full(bugs)]) <= room:
+    if len(lines := [*index, *_in_full(bugs, is_short=is_short)]) <= room:
         return lines
     for outcome_lines, with_advice in (2, True), (1, True), (1, False):
         if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= room:
@@ -102,12 +112,12 @@ def _fitted(bugs: Sequence[Group], html_flag: str, room: int) -> list[Printed]:
     return [*lines, Printed(""), Printed(hint)]
 
 
-def _in_full(bugs: Sequence[Group]) -> Iterator[Printed]:
+def _in_full(bugs: Sequence[Group], *, is_short: bool) -> Iterator[Printed]:
     explained: dict[tuple[str, str], Group] = {}
     for bug in bugs:
         if len(bugs) > 1:
             yield from (Printed(""), Printed(label_of(bug), True, bug.first.confirmed))
-        yield from map(Printed, _details(bug, explained.get(_explanation(bug))))
+        yield from map(Printed, _details(bug, explained.get(_explanation(bug)), is_short=is_short))
         explained.setdefault(_explanation(bug), bug)
 
 
@@ -115,11 +125,13 @@ def _explanation(bug: Group) -> tuple[str, str]:
     return bug.first.why, bug.first.fix
 
 
-def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
-    before, after = rows_of(bug)
+def _details(bug: Group, explained_at: Group | None = None, *, is_short: bool = False) -> Iterator[str]:
+    before, after = short_rows_of(bug) if is_short else rows_of(bug)
     if explained_at is not None:
         reference = Row("fix", [f"as for {explained_at.place}"])
-        after = [reference if row.label == "fix" else row for row in after if row.label != "why"]
+        after = [
+            reference if row.label == "fix" else row for row in after if row.label not in ("why", "more")
+        ]
     yield from (line for row in before for line in _listed(row))
     yield from _side_by_side(bug.first.steps)
     yield from (line for row in after for line in _listed(row))

@@ -21,6 +21,7 @@ RUN_VARIABLE: Final = "TRINAMO_RUN_WORDS"
 
 _NOT_REPEATED: Final = {
     **dict.fromkeys(("--", "--update-baseline", "--advice", "--usage", "--policy"), False),
+    **dict.fromkeys(("-v", "--verbose"), False),
     **dict.fromkeys(("--chaos-only", "--chaos-budget", "--html", "--sarif", "--baseline"), True),
     **dict.fromkeys(("--chaos-test", "--policy-file", "--control-token"), True),
 }

@@ -26,6 +26,7 @@ _REJECTED: Final = {
 _OWN_SECTIONS: Final = {
     "Common options": ("--init", "--chaos", "--advice", "--usage", "--policy"),
     "Reports": (
+        "--verbose",
         "--console",
         "--html",
         "--sarif",
@@ -94,6 +95,9 @@ class _RunCommand(SectionedCommand):
 )
 @click.option(
     "--html", type=_FILE, help="Write the full report to this file. Without --chaos, this implies --advice."
+)
+@click.option(
+    "-v", "--verbose", is_flag=True, help="Show all advice, and list what was not examined, with the reasons."
 )
 @click.option("--console", is_flag=True, help="After the summary, keep the web console open until Ctrl-C.")
 @click.option("--baseline", type=_FILE, help="Report only findings that are not in this file.")

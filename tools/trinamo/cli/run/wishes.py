@@ -37,6 +37,7 @@ class Wishes:
     policy_file: Path | None = None
     sarif: Path | None = None
     console: bool = False
+    verbose: bool = False
     html: Path | None = None
     templates: Sequence[Path] = ()
     """The files of `--init`."""

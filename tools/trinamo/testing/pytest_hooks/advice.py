@@ -13,7 +13,8 @@ import pytest
 
 from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
-from trinamo.advice.text import findings_of, skipped_lines
+from trinamo.advice.text import findings_of, large_gaps, skipped_lines
+from trinamo.findings.accounts import Account
 from trinamo.findings.model import Finding
 from trinamo.findings.senders import Sender
 from trinamo.findings.text import counted
@@ -107,16 +108,23 @@ class AdviceHooks:
     def tests(self) -> int:
         return len(self._tests)
 
-    def summary(self) -> Iterator[str]:
-        counts = self._counts
-        yield (
+    def account(self) -> Account:
+        counts, details = self._counts, []
+        examined = (
             f"the adviser examined {counted(self.tests, 'test')}, {counted(counts['calls'], 'call')} and"
             f" requests from {counted(len(self._sites), 'line')}"  # not "request sites", which include the callers of a line
         )
         if counts["of tests"]:
-            yield f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
-        yield from skipped_lines(sum(observed["large"] for observed in self._observations()), "  ")
+            details.append(
+                f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
+            )
+        large = sum(observed["large"] for observed in self._observations())
+        details += skipped_lines(large, "  ")
+        remarks = []
         if counts["unknown"]:
-            yield f"  found no line of code for {counted(counts['unknown'], 'request')}: sent by another process or SDK"
+            remarks.append(f"found no line of code for {counted(counts['unknown'], 'request')}")
+            details.append(f"  {remarks[-1]}: sent by another process or SDK")
         if dropped := sum(observed["dropped"] for observed in self._observations()):
-            yield f"  dropped {counted(dropped, 'occurrence')}: the limit of {FINDINGS_MAX} findings was reached"
+            remarks.append(f"dropped {counted(dropped, 'occurrence')}")
+            details.append(f"  {remarks[-1]}: the limit of {FINDINGS_MAX} findings was reached")
+        return Account(examined, details, large_gaps(large), remarks)

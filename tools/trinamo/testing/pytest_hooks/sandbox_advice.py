@@ -9,7 +9,8 @@ from typing import Any, Final
 import pytest
 
 from trinamo.advice.findings import merged
-from trinamo.advice.text import findings_of, skipped_lines
+from trinamo.advice.text import findings_of, large_gaps, skipped_lines
+from trinamo.findings.accounts import Account
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
@@ -60,6 +61,6 @@ class SandboxAdviceHooks:
     def tests(self) -> int:
         return len(self._tests)
 
-    def summary(self) -> Iterator[str]:
-        yield f"the adviser of dynamodb_endpoint examined {counted(self.tests, 'test')}"
-        yield from skipped_lines(self._large, "  ")
+    def account(self) -> Account:
+        examined = f"the adviser of dynamodb_endpoint examined {counted(self.tests, 'test')}"
+        return Account(examined, list(skipped_lines(self._large, "  ")), large_gaps(self._large))

@@ -1,7 +1,6 @@
 """Says what chaos has examined and what it has not.
 
-Each function yields lines for the notices of the run's summary. A trace's `flaw` is the reason why its test could give no
-verdict.
+A trace's `flaw` is the reason why its test could give no verdict.
 """
 
 from collections.abc import Collection, Iterator, Mapping
@@ -12,6 +11,7 @@ from trinamo.base.text import printable
 from trinamo.chaos.coverage import REASONS, Coverage
 from trinamo.chaos.records.reasons import Reason
 from trinamo.cli.run.chaos.recorder import TestId
+from trinamo.findings.accounts import Account
 from trinamo.findings.text import LISTED_MAX, counted
 from trinamo.repeats.traces import Trace
 from trinamo.server.layers.callers import HEADER
@@ -32,14 +32,30 @@ _FLAWS: Final = {
 """The reasons for which a whole test is skipped. Each text ends the line "skipped 2 tests that …"."""
 
 
-def lines_of(
-    coverage: Coverage, tests: Mapping[TestId, Trace], executions: int, mocked: set[str]
-) -> Iterator[str]:
-    """Yield the lines about coverage. `executions` counts the hidden ones, and `mocked` names the examined tests with
-    mocks."""
+def account_of(
+    coverage: Coverage,
+    tests: Mapping[TestId, Trace],
+    executions: int,
+    mocked: set[str],
+    unrepeated: Mapping[str, str],
+) -> Account:
+    """`executions` counts the hidden ones, and `mocked` names the examined tests with mocks."""
     examined = sum(not each.flaw and any(map(coverage.has_examined, each.sites)) for each in tests.values())
     examined += len(mocked - {each.name for each in tests.values()})
-    yield f"chaos examined {counted(examined, 'test')} and {counted(len(coverage.examined), 'request site')} in {counted(executions, 'extra execution')}"
+    skipped = sum(each.flaw in _FLAWS for each in tests.values())
+    remarks = list(coverage.remarks())
+    if unknown := {site for each in tests.values() for site in each.sites if not site.lines}:
+        remarks.append(f"finds fewer bugs at {counted(len(unknown), 'site')} without a known line of code")
+    return Account(
+        f"chaos examined {counted(examined, 'test')} and {counted(len(coverage.examined), 'request site')} in {counted(executions, 'extra execution')}",
+        [*_details(coverage, tests, executions), *_fallback_lines(coverage, unrepeated)],
+        [counted(skipped, "test")] * bool(skipped) + list(coverage.gaps()),
+        remarks,
+        has_errors=bool(coverage.errors),
+    )
+
+
+def _details(coverage: Coverage, tests: Mapping[TestId, Trace], executions: int) -> Iterator[str]:
     for flaw, text in _FLAWS.items():
         if names := [each.name for each in tests.values() if each.flaw == flaw]:
             yield f"  skipped {counted(len(names), 'test')} that {text}"
@@ -63,7 +79,7 @@ def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
             yield "  for Vitest, Jest, Mocha, AVA and node:test, the npm package trinamo adds sandboxes and the header"
 
 
-def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
+def _fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
     """Name the sites that only reruns have examined. Reruns take longer, and cannot see the result of a call.
 
     `unrepeated` has the reason for each site whose calls the adapter could not repeat.
