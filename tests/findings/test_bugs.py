@@ -303,6 +303,11 @@ def short_report(**fields):
         (("room 1", "room 2"), ("room 1",), ["missing:  room 2", "inn.py:2 in book"]),
         (("room 1",), ("room 1", "room 2"), ["extra:    room 2", "inn.py:2 in book"]),
         (("room 1",), ("room 1", "room 1"), ["expected: room 1", "actual:   room 1; room 1"]),
+        (
+            ("A raises Full", "inn: 1"),
+            ("A returns 2", "inn: 2"),
+            ["expected: inn: 1; A raises Full", "actual:   inn: 2; A returns 2"],
+        ),
     ],
 )
 def test_a_short_report_says_which_outcome_has_more_items(expected, actual, shown):

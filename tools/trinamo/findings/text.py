@@ -187,6 +187,10 @@ def _called_from(callers: Sequence[str]) -> str:
 
 def _differences(expected: Sequence[str], actual: Sequence[str]) -> dict[str, str]:
     """Return each side by its label, as one text that begins shortly before the first difference."""
+    # Items, whose lines begin with "TABLE: ", come first. Long results would leave no room for them.
+    expected, actual = (
+        sorted(side, key=lambda each: " " in each.partition(": ")[0]) for side in (expected, actual)
+    )
     missing = "; ".join(each for each in expected if each not in actual)
     extra = "; ".join(each for each in actual if each not in expected)
     if expected and actual and bool(missing) != bool(extra):
