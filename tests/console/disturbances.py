@@ -3,7 +3,7 @@
 import urllib.parse
 from contextlib import ExitStack
 
-from console.live import client, create
+from console.live import client, create, hide
 from dynamodb.support.server import serving
 
 # Lets every nth poll fail before it is sent.
@@ -15,7 +15,6 @@ window.fetch = (url, request) => {
   return isPoll && (outage.sent += 1) % arguments[0] === 0 ? Promise.reject(new TypeError("no network")) : real(url, request);
 };
 """
-_HIDE = "Object.defineProperty(document, 'hidden', { value: arguments[0], configurable: true })"
 
 
 class Scene:
@@ -55,11 +54,11 @@ class Scene:
         self.browser.script("outage.end()")
 
     def pause(self):
-        self.browser.script(_HIDE, True)
+        hide(self.browser, True)
         if self.is_feed:
             self.write()
         self.server.change("split", table="ledger")
-        self.browser.script(_HIDE, False)
+        hide(self.browser, False)
 
     def restart(self):
         self.write()

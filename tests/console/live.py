@@ -39,6 +39,12 @@ def create(db, name="ledger"):
     db.update_continuous_backups(TableName=name, **RECOVERY)
 
 
+def hide(browser, is_hidden):
+    """A hidden page does not poll."""
+    script = "Object.defineProperty(document, 'hidden', { value: arguments[0], configurable: true })"
+    browser.script(script, is_hidden)
+
+
 def facts(browser):
     return browser.script(_FACTS)
 

@@ -6,7 +6,7 @@ import urllib.parse
 import pytest
 from botocore.exceptions import ClientError
 
-from console.live import RECOVERY, STREAM, client, create, facts, rows
+from console.live import RECOVERY, STREAM, client, create, facts, hide, rows
 from console.user import ABROAD, HOME, User
 from dynamodb.support.server import serving
 
@@ -77,11 +77,15 @@ def test_a_failed_poll_loses_no_records(browser, server, db):
         server.change("split", table="ledger")
     browser.open(f"{server.url}/#/streams/ledger")
     browser.wait_for("25 changes")
-    server.change("faults", verb="throttle", operation="GetRecords", probability=0.3)
+    hide(browser, True)  # so that one poll finds records in all shards, and fails in one
     put(db, *(f"n{number}" for number in range(40)))
-    browser.wait_until("return document.querySelector('.table-head .problem')")
-    wait_for_polls(browser, "ListStreams")
-    server.remove("faults")
+    server.change("faults", verb="throttle", operation="GetRecords", count=1)
+    browser.script("""
+        const head = document.querySelector(".table-head");
+        new MutationObserver(() => (window.said ||= head.querySelector(".problem")?.innerText)).observe(head, { childList: true });
+    """)
+    hide(browser, False)
+    assert "Rate exceeded" in browser.wait_until("return window.said")
     browser.wait_for("65 changes")
 
 
