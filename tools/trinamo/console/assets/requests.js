@@ -124,7 +124,7 @@ class RequestsPage {
     const rows = this.paused ?? this.rows;
     const words = this.filter.toLowerCase().split(/\s+/);
     const found = rows.filter((row) => {
-      const kind = THROTTLES.includes(row.error) ? "throttling" : "";
+      const kind = THROTTLES.includes(row.error) || row.message?.startsWith("Rate exceeded") ? "throttling" : "";
       const text = [row.operation, row.region, row.table, row.index, row.key, outcome(row), kind, row.test, row.lines].join(" ").toLowerCase();
       return (row.error || !this.onlyErrors) && words.every((word) => text.includes(word));
     });
