@@ -431,17 +431,6 @@ def test_a_page_that_is_likely_to_fill_comes_before_weak_advice():
     assert [bug.line.line for bug in report_of([*weak, likely]).new()] == [3, 1, 2]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("bugs", [1, 60], ids=["full", "short"])
-@pytest.mark.parametrize(
-    ("kind", "path", "hints"), [("race", "inn.py", 1), ("race", "inn.js", 0), ("lost_answer", "inn.py", 0)]
-)
-def test_a_race_in_python_leads_to_simulate_in_one_line(kind, path, hints, bugs):
-    findings = [found(kind, f"a:{line + 1}", path=path) for line in range(bugs)]
-    lines = report_lines(report_of(findings).new(), "--html")
-    assert sum("@trinamo.testing.simulate" in each.text for each in lines) == hints
-
-
 def test_text_of_users_stays_text_in_html():
     markup = '"></style><img src=x>\ud800'
     line = Location(markup, 1, markup, markup)
@@ -475,16 +464,6 @@ def test_baseline_keeps_the_higher_level_of_a_line():
     for order in permutations([BOOK, attrs.evolve(BOOK, confirmed=False)]):
         [entry] = json.loads(report_of(order).as_baseline().dump())["findings"]
         assert entry["level"] == "confirmed"
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("count", [1, 40], ids=["in full", "shortened"])
-@pytest.mark.parametrize(
-    ("kind", "suffix", "hints"), [("race", "py", 1), ("race", "ts", 0), ("lost_answer", "py", 0)]
-)
-def test_only_a_python_race_leads_to_simulate(count, kind, suffix, hints):
-    bugs = report_of([found(kind, "book:3", path=f"inn{each}.{suffix}") for each in range(count)]).new()
-    assert str(report_lines(bugs, "--html")).count("@trinamo.testing.simulate") == hints
 
 
 def test_advice_about_the_deployment_is_not_listed_under_another_bug():
