@@ -68,10 +68,10 @@ def test_a_report_omits_the_error_of_a_template_that_quotes_a_parameter(tmp_path
     resources = f"Mappings: {{Names: {{a: {{table: b}}}}}}\nResources: {{Part: {UNRESOLVED[part]}, "
     write(tmp_path, FILES | {"t.yaml": FILES["t.yaml"].replace("Resources: {", resources)})
     chaos = "--dynamodb-chaos-only=missing_permission", "--dynamodb-html=r.html"
-    assert "Oslo1" in python_run(tmp_path, "-m", "pytest", *chaos, *SETTINGS)
+    assert "Oslo1" in python_run(tmp_path, "-m", "pytest", "-v", *chaos, *SETTINGS)
     report = (tmp_path / "r.html").read_text(encoding="utf-8")
     assert "Oslo" not in report
-    assert "(see the terminal)" in report
+    assert "(see the terminal, with -v)" in report
 
 
 @pytest.mark.parametrize(

@@ -95,10 +95,11 @@ def test_a_repeat_does_not_overwrite_an_older_file_that_the_test_leaves_alone(ch
 @pytest.mark.parametrize(
     "command",
     [
-        ("pytest", "--trinamo", "--dynamodb-chaos"),
+        ("pytest", "-v", "--trinamo", "--dynamodb-chaos"),
         (
             "trinamo.cli.main",
             "run",
+            "-v",
             "--chaos",
             "--chaos-only=swallowed_error",
             "--",

@@ -131,7 +131,7 @@ def test_the_tracer_of_coverage_hides_no_error_of_a_wrapper(polls, cache, monkey
         chaos = "trinamo.cli.main", "run", "--chaos", "-v", "--chaos-only=stale_reads"
         output = python_run(polls.folder, "-m", *chaos, "--", sys.executable, *command)
     else:
-        output = python_run(polls.folder, *command, "--dynamodb-chaos-only=stale_reads")
+        output = python_run(polls.folder, *command, "-v", "--dynamodb-chaos-only=stale_reads")
     assert "app.py  " in output, output  # the report of coverage
     assert "a test's wrapper fails" in output, output
     assert "error:" not in output, output

@@ -127,7 +127,7 @@ def test_handler_simulated(sim):
 def test_a_shared_loop_is_named_despite_a_handler_and_no_loop_fails_at_exit(tmp_path):
     write(tmp_path, {"app.py": APP + HANDLERS, "test_app.py": SUITE + HANDLER_TESTS})
     start = "import pytest; pytest.main()"  # in a new interpreter, which ends as usual
-    output = python_run(tmp_path, "-B", "-c", start, "--dynamodb-chaos", "-k", "test_handler")
+    output = python_run(tmp_path, "-B", "-c", start, "-v", "--dynamodb-chaos", "-k", "test_handler")
     assert "two callers cannot share one event loop" in output, output
     assert "give sim.together the handler's coroutine function" in output, output
     assert "Invalid file descriptor" not in output

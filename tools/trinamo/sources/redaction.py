@@ -147,4 +147,6 @@ def _selects_tests(word: str, *, may_be_value: bool) -> bool:
 
 def without_template_error(notice: str) -> str:
     """Cut the reason why the deployment check left out a part of a template. It may quote a parameter."""
-    return re.sub(r"^( {4}(?:skipped|to check more, resolve) .*?) \(.*", r"\1 (see the terminal)", notice)
+    return re.sub(
+        r"^( {4}(?:skipped|to check more, resolve) .*?) \(.*", r"\1 (see the terminal, with -v)", notice
+    )
