@@ -55,6 +55,41 @@ def test_results_differ_only_in_what_is_steady(usual, control, other, paths):
     assert bool(found) == bool(paths)
 
 
+def drawing(old, new, result):
+    """Return a run that replaces a stored text."""
+    request = write("bolt", old, new)
+    for rows in request.changes.values():
+        for row, text in zip(rows, (old, new), strict=True):
+            row.item["stock"] = {"S": text}
+    return Run([request], results={"A": Result(result.format(new))})
+
+
+@pytest.mark.parametrize("result", ["{}", "your code is {}"])
+@pytest.mark.parametrize(
+    ("stored", "drawn"),
+    [
+        pytest.param("8e81eb07", ("0487a5c5", "91b3d2e0"), id="no word"),
+        pytest.param("8eabcb07", ("0487a5c5", "91b3d2e0"), id="a word by chance"),
+        pytest.param("code-8e81", ("code-0487", "code-91b3"), id="prefix"),
+        pytest.param("codee881", ("code0487", "code91b3"), id="prefix that runs into the letters"),
+    ],
+)
+def test_the_letters_of_a_stored_random_value_are_no_difference(stored, drawn, result):
+    noise, usual = Noise(), returning(result.format(stored))
+    again = [drawing(stored, each, result) for each in drawn]
+    noise.learn(*again)
+    found = noise.difference(again, [usual, usual])
+    assert not found
+    assert found.redrawn == {RETURNED, STOCK}
+
+
+def test_words_beside_a_stored_random_value_still_count():
+    noise, usual = Noise(), returning("duplicate of 8eabcb07")
+    again = [drawing("8eabcb07", each, "{}") for each in ("0487a5c5", "91b3d2e0")]
+    noise.learn(*again)
+    assert noise.difference(again, [usual, usual]).results == {RETURNED}
+
+
 def test_another_value_may_be_a_time_but_another_form_is_not():
     usual = returning({"at": 100})
     assert difference(usual, usual, returning({"at": 101})).may_be_time

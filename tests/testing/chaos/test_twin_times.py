@@ -34,6 +34,21 @@ def {name}(key, at):
         rows.put_item(Item=item)
     return {result}
 """
+GET_OR_DRAW = """
+def {name}(key):
+    item = load(key)
+    if not item:
+        item = {{"id": key, "code": {drawn}}}
+        rows.put_item(Item=item)
+    return {result}
+"""
+DRAWN = {
+    "digits": "str(uuid.uuid4().int)",
+    "letters": "''.join(chr(97 + each % 26) for each in uuid.uuid4().bytes)",
+    "hex": "uuid.uuid4().hex",
+    "number": "uuid.uuid4().int >> 4 | 1 << 123",
+}
+"""A door code, which must stay, or a cached access token, which need not."""
 COPY = """
 def {name}(key):
     found = rows.query(KeyConditionExpression=Key("id").eq(key))["Items"]
@@ -56,7 +71,7 @@ FORMS = {
 TWINS = [(f"{program}_{form}", *times) for form, times in FORMS.items() for program in ("beat", "like")]
 
 HEAD = """
-import boto3, pytest, time
+import boto3, pytest, time, uuid
 from boto3.dynamodb.conditions import Key
 from contextlib import suppress
 from datetime import datetime
@@ -158,6 +173,11 @@ def stale(tmp_path_factory):
     for name, phase in ("log_code", "'begun'"), ("ship_to_code", "'begun'"), ("write_back", "len(found)"):
         functions.append(COPY.format(name=name, phase=phase))
         tests[name] = f"rows.put_item(Item=dict(id='a', code='x7', phase='new')); {name}('a')"
+    draws = {f"draw_{form}": (drawn, "item['code']") for form, drawn in DRAWN.items()}
+    draws |= {"tag": (DRAWN["letters"], "'basic'"), "stamp": ("datetime.now().isoformat()", "item")}
+    for name, (drawn, result) in draws.items():
+        functions.append(GET_OR_DRAW.format(name=name, drawn=drawn, result=result))
+        tests[name] = f"{name}('a'); {name}('a')"
     return examined(tmp_path_factory.mktemp("stale"), "stale_reads", functions, tests)
 
 
@@ -166,11 +186,16 @@ def test_an_overwrite_is_confirmed_although_the_two_arguments_are_close(stale, f
     assert only(stale, f"note_{form}")[0]
 
 
-@pytest.mark.parametrize("name", ["cache_plan", "sign_up"])
+@pytest.mark.parametrize("name", ["cache_plan", "sign_up", *(f"draw_{form}" for form in DRAWN)])
 def test_a_cache_and_a_record_that_return_what_they_store_get_advice(stale, name):
     is_confirmed, text = only(stale, name)
     assert not is_confirmed
     assert "This is harmless if the item is a cache" in text
+
+
+@pytest.mark.parametrize("name", ["tag", "stamp"])
+def test_a_refill_may_renew_a_time_or_a_random_value_that_no_caller_gets(stale, name):
+    assert not stale.of(f"test_{name}")
 
 
 @pytest.mark.parametrize("name", ["log_code", "ship_to_code"])
