@@ -57,7 +57,9 @@ def lines(command: click.Command) -> list[str]:
 
 
 ALL = {" ".join(path): command for path, command in commands(trinamo)}
-TALKING = [path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run", "triggers")]
+TALKING = [
+    path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run", "snapshot", "triggers")
+]
 
 
 def prepare(server: Server, path: str) -> None:
@@ -95,8 +97,6 @@ def prepare(server: Server, path: str) -> None:
     if path == "credentials":
         Path("policy.json").write_text('{"Statement": {"Effect": "Allow", "Action": "*", "Resource": "*"}}')
         Path("template.yaml").write_text("Resources: {OrdersFunction: {Type: 'AWS::Serverless::Function'}}")
-    if path == "snapshot":
-        output_of("table", "create", "orders", "customer", "--region", "eu-west-1")
     if path == "replay":
         Path("trinamo-difference.json").write_text(json.dumps(NO_LONGER_DIFFERENT))
     if path == "item transact":
@@ -173,12 +173,27 @@ def test_the_examples_of_node_and_run_are_valid_calls(name, tmp_path, monkeypatc
 def test_the_examples_of_bench_are_valid_calls(
     path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name in ("here/docs/examples", "here/client/javascript", "other-worktree/runtime/trinamo"):
+    for name in (
+        "here/docs/examples",
+        "here/my-project",
+        "here/client/javascript",
+        "other-worktree/runtime/trinamo",
+    ):
         (tmp_path / name).mkdir(parents=True)
     monkeypatch.chdir(tmp_path / "here")
     for line in lines(ALL[path]):
         words = shlex.split(line)[1:]
         ALL[" ".join(words[:2])].make_context(words[1], words[2:], **trinamo.context_settings)
+
+
+@pytest.mark.slow
+def test_the_examples_of_snapshot_work_with_a_data_directory(tmp_path, monkeypatch):
+    with serving("--data", str(tmp_path / "data")) as server:
+        use_server(server, monkeypatch)
+        prepare(server, "snapshot")
+        output_of("table", "create", "orders", "customer", "--region", "eu-west-1")
+        shown = [output_of(*shlex.split(line)[1:]) for line in lines(ALL["snapshot"])]
+        assert "before" in "".join(shown[1])
 
 
 @pytest.mark.slow
