@@ -141,7 +141,7 @@ control("reset")
 add(control("sandboxes", name="open test"))
 """
     flags = "--usage", "--policy", "--policy-file", "out/policy.json", "--sarif", "out/found.sarif"
-    result = ended(program, *flags)
+    result = ended(program, "-v", *flags)
     assert (result.returncode, result.stdout) == (0, ""), result.stderr
     rows = [line.split() for line in result.stderr.splitlines()]
     assert ["Orders", "UpdateItem", "5", "5"] in rows

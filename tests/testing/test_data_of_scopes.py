@@ -1,6 +1,7 @@
 """A test finds the same data alone and after any other test (docs/design/test-data.md)."""
 
 import itertools
+import re
 from pathlib import Path
 
 import pytest
@@ -36,7 +37,7 @@ def run_in_order(folder, order, *arguments):
     source = Path(__file__).parent / "scopes_project"
     write(folder, {name: (source / file).read_text() for name, file in FILES.items()})
     printed = pytest_run(folder, *arguments, ORDER=" ".join(order), **KEYS)
-    assert f"\n{len(order)} passed" in printed, printed
+    assert re.search(rf"^(=+ )?{len(order)} passed", printed, re.MULTILINE), printed
     assert " error" not in printed, printed
 
 
