@@ -84,7 +84,7 @@ def _start_pytest(folder, chaos):
 
 def _run_javascript(folder, runner, workspace, chaos):
     project = Project(workspace, folder)
-    flags = ["--chaos", "--sarif", str(folder / SARIF)] if chaos else []
+    flags = ["--chaos", "-v", "--sarif", str(folder / SARIF)] if chaos else []
     command = ["vitest", "run"] if runner == "vitest" else ["jest"]
     try:
         return _finish(project.start("trinamo", "run", *flags, "--", *command))

@@ -160,7 +160,7 @@ def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
         sys.executable,
         "-m",
         "pytest",
-        "-q",
+        "-v",
     ]
     done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
@@ -175,7 +175,7 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     flags = f"--init tables.json --parameter Allowed=dynamodb:* --sarif {SARIF}"
     flags += " --chaos-only missing_permission,table_mismatch"
     command = [Path(sys.executable).with_name("trinamo"), "run", *flags.split(), "--"]
-    command += [sys.executable, "-m", "pytest", "-q"]
+    command += [sys.executable, "-m", "pytest", "-v"]
     done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
