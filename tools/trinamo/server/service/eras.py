@@ -5,12 +5,14 @@ reverts           of a table: how often a reset has undone its writes and kept i
 clock_set_back    the time `to` which the clock was last set back, and its `offset_s` now
 """
 
+from functools import cache
+
 from trinamo.gateway.control_routes import ControlRequest, RouteHandler, Tree
 from trinamo.server.service.cluster import Cluster
 
 
 def with_eras(cluster: Cluster, show_status: RouteHandler) -> RouteHandler:
-    started = cluster.machine_clock.wall()
+    first_asked = cache(cluster.machine_clock.wall)  # a simulated clock does not run yet
 
     async def show(request: ControlRequest) -> Tree:
         status = await show_status(request)
@@ -19,6 +21,6 @@ def with_eras(cluster: Cluster, show_status: RouteHandler) -> RouteHandler:
                 table["reverts"] = reverts
         if set_back := cluster.wall_clock.last_set_back():
             status["clock_set_back"] = set_back
-        return status | {"era": f"{started} {cluster.wall_clock.changes}"}
+        return status | {"era": f"{first_asked()} {cluster.wall_clock.changes}"}
 
     return show
