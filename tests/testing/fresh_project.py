@@ -1,13 +1,15 @@
 """Runs Python in a project of a user, in a process that cannot look up a name or connect beyond this machine."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import warm
 
-VERBOSE = "--verbosity=1", "-o", "verbosity_test_cases=-1"  # as -v, without a line for each test
+# As -v, without a header or a line for each test.
+VERBOSE = "--verbosity=1", "--no-header", "-o", "verbosity_test_cases=-1"
 GUARD = """
 import os
 import sys
@@ -108,4 +110,5 @@ def pytest_run(folder: Path, *arguments: str, is_short: bool = False, **environm
     ):
         options += VERBOSE
     options += ["-o", "trio_mode=true", "-W", "error"]
-    return python_run(folder, "-m", "pytest", *options, *arguments, **environment)
+    output = python_run(folder, "-m", "pytest", *options, *arguments, **environment)
+    return re.sub(r"(?m)^=+ (.* in \d+\.\d+s.*?) =+$", r"\1", output)  # the counts, as -q prints them
