@@ -16,6 +16,7 @@ SETTINGS = {
     "TRINAMO_REPLAY": "The token that `simulate` replays without pytest.",
     "TRINAMO_CACHE XDG_CACHE_HOME": "The npm package installs its server into `$TRINAMO_CACHE`, `$XDG_CACHE_HOME/trinamo` or `~/.cache/trinamo`.",
     "XDG_STATE_HOME": "Where Trinamo lists the tables that it has created in an upstream.",
+    "XDG_CONFIG_HOME": "Where `trinamo run --chaos` looks for the flags that `go env -w` has saved.",
     "MOTO_ACCOUNT_ID": "The account under `pytest --trinamo`.",
 }
 SET_BY_RUN = {
