@@ -155,12 +155,13 @@ def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
     command = [
         Path(sys.executable).with_name("trinamo"),
         "run",
+        "-v",
         *flags,
         "--",
         sys.executable,
         "-m",
         "pytest",
-        "-v",
+        "-q",
     ]
     done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
@@ -174,8 +175,8 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     path.write_text(json.dumps(template))
     flags = f"--init tables.json --parameter Allowed=dynamodb:* --sarif {SARIF}"
     flags += " --chaos-only missing_permission,table_mismatch"
-    command = [Path(sys.executable).with_name("trinamo"), "run", *flags.split(), "--"]
-    command += [sys.executable, "-m", "pytest", "-v"]
+    command = [Path(sys.executable).with_name("trinamo"), "run", "-v", *flags.split(), "--"]
+    command += [sys.executable, "-m", "pytest", "-q"]
     done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
