@@ -242,12 +242,17 @@ def test_a_page_that_was_left_does_not_open_its_first_table(browser: Browser, pa
 
 
 def test_all_pages_fit_into_700_pixels(browser: Browser) -> None:
+    # Cluster keeps a row free below them, so that an alert moves no button.
+    height_of_controls = """
+        const header = document.getElementById("top"), { top, bottom } = header.getBoundingClientRect();
+        return (header.querySelector(".calm")?.getBoundingClientRect().top ?? bottom) - top;
+        """
     browser.resize(700, 900)
     try:
         for page in ("Tables", "Requests", "Streams", "Cluster"):
             browser.click(page)
             browser.wait_until("return document.querySelector('main').innerText.includes('orders')")
-            assert browser.script("return document.getElementById('top').offsetHeight") < 50, page
+            assert browser.script(height_of_controls) < 50, page
             too_wide = """
                 const wide = (element) => element.scrollWidth > element.clientWidth;
                 return [...document.querySelectorAll("html, .grid, .cluster, .bar, .find")].filter(wide).map((each) => each.className);
@@ -255,7 +260,7 @@ def test_all_pages_fit_into_700_pixels(browser: Browser) -> None:
             assert browser.script(too_wide) == [], page
         for width in (1_001, 1_191):  # the narrowest windows with each wider form of the header
             browser.resize(width, 900)
-            assert browser.script("return document.getElementById('top').offsetHeight") < 50, width
+            assert browser.script(height_of_controls) < 50, width
     finally:
         browser.resize(1200, 900)
 
