@@ -105,10 +105,9 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
 def pytest_run(folder: Path, *arguments: str, is_short: bool = False, **environment: str) -> str:
     """Run pytest likewise. Unless `is_short`, a report on findings has all advice, and the reason for each omission."""
     options = ["-q", "-p", "no:cacheprovider", "--rootdir", str(folder)]
-    if not is_short and any(
-        str(each).startswith(("--dynamodb-chaos", "--dynamodb-advice")) for each in arguments
-    ):
-        options += VERBOSE
-    options += ["-o", "trio_mode=true", "-W", "error"]
+    has_report = any(str(each).startswith(("--dynamodb-chaos", "--dynamodb-advice")) for each in arguments)
+    verbose = VERBOSE if has_report and not is_short else ()
+    options += [*verbose, "-o", "trio_mode=true", "-W", "error"]
     output = python_run(folder, "-m", "pytest", *options, *arguments, **environment)
-    return re.sub(r"(?m)^=+ (.* in \d+\.\d+s.*?) =+$", r"\1", output)  # the counts, as -q prints them
+    # The counts stay as -q prints them.
+    return re.sub(r"(?m)^=+ (.* in \d+\.\d+s.*?) =+$", r"\1", output) if verbose else output
