@@ -5,10 +5,10 @@ import trio
 
 from server.test_callers import send
 from server.test_sandboxes import item, outside
-from trinamo.advice import adviser
-from trinamo.advice.text import lines_of
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.advice import adviser
+from trinamo.bugs.advice.text import lines_of
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.server.layers.callers import header_of
 
 KEY = {"TableName": "notes", "Key": {"pk": {"S": "initial"}}}
@@ -172,7 +172,7 @@ async def test_the_adviser_remembers_a_bounded_number_of_tests(autojump_clock):
 
 
 async def test_an_index_counts_as_read_if_any_sandbox_reads_it(autojump_clock, monkeypatch):
-    monkeypatch.setattr("trinamo.advice.distribution.INDEX_WRITES_MIN", 2)
+    monkeypatch.setattr("trinamo.bugs.advice.distribution.INDEX_WRITES_MIN", 2)
     async with outside(nodes=1) as out:
         await out.control("POST", "advice")
         one, other = await out.sandbox(), await out.sandbox()

@@ -10,8 +10,8 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from advice.test_rules import KEY, ORDERS, fill, update
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
 from trinamo.testing import cluster_in_thread

@@ -55,9 +55,9 @@ def cluster(running):
 @pytest.fixture
 def table(running, monkeypatch):
     # Neither how long a follow-up may take nor how fast this machine is decides a test.
-    monkeypatch.setattr("trinamo.advice.follow_ups.PATIENCE_S", 0)
-    monkeypatch.setattr("trinamo.advice.reads.GET_GAP_MAX_S", 600)
-    monkeypatch.setattr("trinamo.advice.races.READ_BEFORE_S", 600)
+    monkeypatch.setattr("trinamo.bugs.advice.follow_ups.PATIENCE_S", 0)
+    monkeypatch.setattr("trinamo.bugs.advice.reads.GET_GAP_MAX_S", 600)
+    monkeypatch.setattr("trinamo.bugs.advice.races.READ_BEFORE_S", 600)
     cluster, resource = running
     cluster.reset()
     control(cluster, "POST")
@@ -167,7 +167,7 @@ def test_an_update_is_applied_twice_unless_its_condition_fails_the_second_time(c
 
 
 def test_a_write_long_after_a_read_is_other_work(cluster, table, monkeypatch):
-    monkeypatch.setattr("trinamo.advice.races.READ_BEFORE_S", -1)
+    monkeypatch.setattr("trinamo.bugs.advice.races.READ_BEFORE_S", -1)
     table.get_item(Key=KEY)
     table.put_item(Item=KEY)
     assert rules(cluster) == []
@@ -384,7 +384,7 @@ def test_a_statement_that_fails_in_its_batch_is_no_write(cluster, table):
 
 
 def test_findings_are_bounded_and_the_rest_is_counted(cluster, table, monkeypatch):
-    monkeypatch.setattr("trinamo.advice.adviser.FINDINGS_MAX", 2)
+    monkeypatch.setattr("trinamo.bugs.advice.adviser.FINDINGS_MAX", 2)
     for name in "abc":
         update(f"ADD {name} :n", n=1)(table)
     advice = control(cluster, "GET")

@@ -2,14 +2,14 @@
 
 import pytest
 
-from trinamo.chaos.experiments import ExaminedCall, Subject
-from trinamo.chaos.outcomes.compare import Noise
-from trinamo.chaos.pages.fillers import Likeness, filler
-from trinamo.chaos.records.plans import USUAL, Plan
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
-from trinamo.chaos.suite import Suite
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.experiments import ExaminedCall, Subject
+from trinamo.bugs.chaos.outcomes.compare import Noise
+from trinamo.bugs.chaos.pages.fillers import Likeness, filler
+from trinamo.bugs.chaos.records.plans import USUAL, Plan
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.senders import Sender
 from trinamo.model.tables.specs import table_address
 
 RETURNED = "results", "returned"

@@ -6,14 +6,14 @@ import pytest
 
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
-from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
-from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.outcomes.evidence import finding_of
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Address, Request, Run, Site
-from trinamo.chaos.suite import Suite
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.experiments import ExaminedCall, Subject, Verdict
+from trinamo.bugs.chaos.kinds import Explanation
+from trinamo.bugs.chaos.outcomes.evidence import finding_of
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Address, Request, Run, Site
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 
 VALUE = Result([None, True, "None", "it's False"])
 

@@ -12,9 +12,9 @@ import pytest
 
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run
-from trinamo.chaos import remedies
-from trinamo.chaos.rules import KINDS
-from trinamo.findings import fixes
+from trinamo.bugs.chaos import remedies
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.findings import fixes
 
 pytestmark = pytest.mark.slow
 

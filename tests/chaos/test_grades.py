@@ -3,12 +3,12 @@
 import pytest
 
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
-from trinamo.chaos.pages.growth import graded_by_growth
-from trinamo.chaos.pages.remainders import graded_by_use
-from trinamo.chaos.records.plans import USUAL, Plan
-from trinamo.chaos.records.runs import Run
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.experiments import ExaminedCall, Subject, Verdict
+from trinamo.bugs.chaos.pages.growth import graded_by_growth
+from trinamo.bugs.chaos.pages.remainders import graded_by_use
+from trinamo.bugs.chaos.records.plans import USUAL, Plan
+from trinamo.bugs.chaos.records.runs import Run
+from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.operations import service_of

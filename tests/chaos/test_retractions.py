@@ -3,10 +3,10 @@
 import sys
 
 from chaos.test_unchecked_sites import PUT, check, controlled, request
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Abandoned
-from trinamo.chaos.suite import Suite
-from trinamo.findings.model import Finding
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Abandoned
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Finding
 
 SCAN = request("Scan")
 

@@ -7,15 +7,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from trinamo.access.accesses import Action, ApiCall, accesses
-from trinamo.chaos import schedule
-from trinamo.chaos.experiments import Check, ExaminedCall, Subject
-from trinamo.chaos.records.runs import Abandoned, Address, Request, Site
-from trinamo.chaos.selection.forms import form_of
-from trinamo.chaos.selection.turns import ATTEMPTS_MAX
-from trinamo.chaos.selection.variants import first_new
-from trinamo.chaos.suite import Suite
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos import schedule
+from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Subject
+from trinamo.bugs.chaos.records.runs import Abandoned, Address, Request, Site
+from trinamo.bugs.chaos.selection.forms import form_of
+from trinamo.bugs.chaos.selection.turns import ATTEMPTS_MAX
+from trinamo.bugs.chaos.selection.variants import first_new
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 
 KINDS = ("race",)
 OPTIONS = {

@@ -1,8 +1,8 @@
 """Sites that share their first and last line are counted apart, and get short names."""
 
-from trinamo.chaos.coverage import Coverage, name_of
-from trinamo.chaos.records.runs import Site
-from trinamo.findings.model import Location
+from trinamo.bugs.chaos.coverage import Coverage, name_of
+from trinamo.bugs.chaos.records.runs import Site
+from trinamo.bugs.findings.model import Location
 
 ENDS = "GetItem at db.py:1, called from web.py:9"
 

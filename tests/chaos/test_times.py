@@ -2,7 +2,7 @@
 
 import pytest
 
-from trinamo.chaos.records.times import aged, holds_a_time, seconds_of
+from trinamo.bugs.chaos.records.times import aged, holds_a_time, seconds_of
 
 
 @pytest.mark.parametrize(

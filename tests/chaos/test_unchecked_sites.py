@@ -2,14 +2,14 @@
 
 import pytest
 
-from trinamo.chaos.coverage import REASONS
-from trinamo.chaos.experiments import Check, ExaminedCall, Subject
-from trinamo.chaos.records.plans import USUAL
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Abandoned, Address, Request, Run, Site
-from trinamo.chaos.schedule import control, make
-from trinamo.chaos.suite import Suite
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.coverage import REASONS
+from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Subject
+from trinamo.bugs.chaos.records.plans import USUAL
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Abandoned, Address, Request, Run, Site
+from trinamo.bugs.chaos.schedule import control, make
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.senders import Sender
 
 
 def request(operation):

@@ -6,7 +6,7 @@ from cli.test_fault import error_of
 from dynamodb.support.server import serving
 from gateway.http.test_control import HERE, TYPE, change
 from trinamo.base.nesting import DEPTH_MAX, TooDeep, load_json
-from trinamo.findings.baseline import Baseline
+from trinamo.bugs.findings.baseline import Baseline
 from trinamo.permissions.policies import BadPolicy, read_policy
 from trinamo.server.triggers.triggers import read_trigger
 from trinamo.triggers import BadMapping

@@ -7,8 +7,8 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from project.sources import ROOT
-from trinamo.advice.findings import Rule
-from trinamo.chaos.rules import KINDS
+from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.chaos.rules import KINDS
 
 OF_THE_REPOSITORY = re.compile(r"\bdocs/\w|\]\(\.\./|\b(ARCHITECTURE|CHANGELOG|CONTRIBUTING|rules)\.md")
 

@@ -2,9 +2,9 @@
 
 import re
 
-from trinamo.findings.model import Location
-from trinamo.findings.testcode import TestCode
-from trinamo.sources.sources import Sources
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.testcode import TestCode
+from trinamo.bugs.sources.sources import Sources
 
 
 def stack(folder, text, name="code.ts"):

@@ -2,11 +2,11 @@
 
 import pytest
 
-from trinamo.chaos.rules import KINDS
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.findings.names import event_names
 from trinamo.cli.main import run
 from trinamo.faults.behaviors import RequestBehavior
 from trinamo.faults.verbs import ALIASES, read_verb
-from trinamo.findings.names import event_names
 from trinamo.testing import InvalidFault, cluster_in_thread
 
 

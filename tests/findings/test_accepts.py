@@ -2,8 +2,8 @@
 
 import pytest
 
-from trinamo.advice.findings import Rule, accepted_rules
-from trinamo.sources.accepts import accepted_by_line
+from trinamo.bugs.advice.findings import Rule, accepted_rules
+from trinamo.bugs.sources.accepts import accepted_by_line
 
 
 @pytest.mark.parametrize(("path", "sign"), [("a.py", "#"), ("a.ts", "//"), ("a.go", "/*")])

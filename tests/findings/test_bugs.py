@@ -8,12 +8,12 @@ from pathlib import PurePosixPath, PureWindowsPath
 import attrs
 import pytest
 
-from trinamo.findings.baseline import Baseline
-from trinamo.findings.model import Finding, Location, Step
-from trinamo.findings.paths import Roots
-from trinamo.findings.report import Report
-from trinamo.findings.text import report_lines
-from trinamo.sources.report_files import html_text, roots_of, sarif_text
+from trinamo.bugs.findings.baseline import Baseline
+from trinamo.bugs.findings.model import Finding, Location, Step
+from trinamo.bugs.findings.paths import Roots
+from trinamo.bugs.findings.report import Report
+from trinamo.bugs.findings.text import report_lines
+from trinamo.bugs.sources.report_files import html_text, roots_of, sarif_text
 
 CODE = {
     "raw": "return table.query(**request)",

@@ -4,11 +4,11 @@ import textwrap
 
 import pytest
 
-from trinamo.findings.baseline import Baseline
-from trinamo.findings.model import Finding, Location
-from trinamo.findings.text import lines_of
-from trinamo.sources.report_files import new_report
-from trinamo.sources.sources import Sources
+from trinamo.bugs.findings.baseline import Baseline
+from trinamo.bugs.findings.model import Finding, Location
+from trinamo.bugs.findings.text import lines_of
+from trinamo.bugs.sources.report_files import new_report
+from trinamo.bugs.sources.sources import Sources
 
 PYTHON = """\
 def fetch(key):

@@ -1,8 +1,8 @@
 """Source code, test names and commands in a finding come from the user, and stay text in a terminal."""
 
-from trinamo.findings.model import Finding, Location
-from trinamo.findings.report import Report
-from trinamo.findings.text import lines_of
+from trinamo.bugs.findings.model import Finding, Location
+from trinamo.bugs.findings.report import Report
+from trinamo.bugs.findings.text import lines_of
 
 CLEAR = "\x1b[2J"
 

@@ -9,8 +9,8 @@ import sys
 import pytest
 
 from testing.fresh_project import python_run, write
-from trinamo.sources.commands import run_command
-from trinamo.sources.redaction import without_secrets
+from trinamo.bugs.sources.commands import run_command
+from trinamo.bugs.sources.redaction import without_secrets
 
 TEMPLATE = """
 Parameters: {Stage: {Type: String}, DbPassword: {Type: String, Default: none}}

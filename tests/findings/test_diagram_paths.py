@@ -2,8 +2,8 @@
 
 import pytest
 
-from trinamo.findings.model import Location, Step
-from trinamo.findings.text import _side_by_side
+from trinamo.bugs.findings.model import Location, Step
+from trinamo.bugs.findings.text import _side_by_side
 
 
 @pytest.mark.parametrize(

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.advice.findings import Rule
-from trinamo.chaos.rules import KINDS
-from trinamo.findings import fixes
-from trinamo.findings.model import Finding, Location
-from trinamo.findings.names import event_names
-from trinamo.findings.report import Report
-from trinamo.findings.sarif import sarif_of
-from trinamo.findings.text import report_lines
+from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.findings import fixes
+from trinamo.bugs.findings.model import Finding, Location
+from trinamo.bugs.findings.names import event_names
+from trinamo.bugs.findings.report import Report
+from trinamo.bugs.findings.sarif import sarif_of
+from trinamo.bugs.findings.text import report_lines
 
 
 def report_with(*texts):

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from trinamo.findings.baseline import Baseline, Entry
-from trinamo.findings.model import Finding, Location
-from trinamo.sources.sources import Sources
+from trinamo.bugs.findings.baseline import Baseline, Entry
+from trinamo.bugs.findings.model import Finding, Location
+from trinamo.bugs.sources.sources import Sources
 
 SENT = """await db.send( @
     new UpdateCommand({ Key: { id }, UpdateExpression: "ADD likes :n" }),

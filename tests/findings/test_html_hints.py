@@ -3,8 +3,8 @@
 import re
 
 from findings.test_bugs import found, report_of
-from trinamo.findings.html import html_of
-from trinamo.findings.text import report_lines
+from trinamo.bugs.findings.html import html_of
+from trinamo.bugs.findings.text import report_lines
 
 
 def test_a_flag_that_was_given_is_not_suggested():

@@ -13,7 +13,7 @@ import pytest
 
 from findings.test_bugs import CODE, found, stack
 from testing.fresh_project import pytest_run, write
-from trinamo.findings.baseline import Baseline
+from trinamo.bugs.findings.baseline import Baseline
 
 PROJECT = Path(__file__).with_name("recorded_project")
 BASELINES = sorted(PROJECT.glob("baseline-*.json"))

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from trinamo.findings.model import Finding, Location, Step
-from trinamo.findings.report import Report
-from trinamo.findings.sarif import sarif_of
+from trinamo.bugs.findings.model import Finding, Location, Step
+from trinamo.bugs.findings.report import Report
+from trinamo.bugs.findings.sarif import sarif_of
 
 
 def sarif_with(text):

@@ -9,9 +9,9 @@ import pytest
 
 from findings.test_commands import APP, ONE_TEST, PROGRAMS, TEMPLATE
 from testing.fresh_project import python_run, write
-from trinamo.sources.commands import run_command
-from trinamo.sources.redaction import without_secrets
-from trinamo.sources.secret_values import SecretValues
+from trinamo.bugs.sources.commands import run_command
+from trinamo.bugs.sources.redaction import without_secrets
+from trinamo.bugs.sources.secret_values import SecretValues
 
 FILES = {
     "t.yaml": TEMPLATE.replace("DbPassword: {", "Motto: {Type: String}, License: {NoEcho: true, "),

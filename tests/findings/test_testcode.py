@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.findings.testcode import VARIABLE, TestCode
+from trinamo.bugs.findings.testcode import VARIABLE, TestCode
 from trinamo.testing.callers.stacks import ProjectSources
 
 OF_TESTS = (

@@ -2,12 +2,12 @@
 
 import pytest
 
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.mocked.sites import MockedSites
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.subjects import with_sources
-from trinamo.sources.sources import Sources
 
 
 @pytest.fixture

@@ -1,10 +1,10 @@
 """Which tool has which fault, for docs/reference/faults.md."""
 
 from project.sources import ROOT
-from trinamo.chaos.rules import KINDS
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.findings.names import event_names
 from trinamo.faults.behaviors import RequestBehavior
 from trinamo.faults.verbs import NETWORK_DELAY, VERBS
-from trinamo.findings.names import event_names
 from trinamo.testing.simulation.options import _PARTS
 from trinamo.testing.simulation.plans import FaultKind
 

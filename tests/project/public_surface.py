@@ -232,7 +232,7 @@ def _routes() -> Iterator[str]:
 def _variables() -> Iterator[str]:
     """Yield the environment variables that the client, the command and the plugin name. A prefix is no variable."""
     handlers = "trinamo.server.launch", "trinamo.templates.handlers"
-    for package in (*PACKAGES, "trinamo.cli", "trinamo.sources", *handlers):
+    for package in (*PACKAGES, "trinamo.cli", "trinamo.bugs.sources", *handlers):
         for file in Path(next(iter(importlib.import_module(package).__path__))).rglob("*.py"):
             for node in ast.walk(ast.parse(file.read_text())):
                 if isinstance(node, ast.Constant) and re.fullmatch(

@@ -17,12 +17,12 @@ import click
 from project import api_pages, fault_tools, topics, variables
 from project.api_pages import names
 from project.public_surface import control_routes
-from trinamo.advice.findings import Rule
 from trinamo.base.commands import DELETED_BY_RESET, KEPT_BY_RESET
-from trinamo.chaos.rules import KINDS
+from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.findings.names import event_names
 from trinamo.cli.main import trinamo
 from trinamo.faults.verbs import ALIASES, KNOWN, NETWORK_DELAY, VERBS
-from trinamo.findings.names import event_names
 from trinamo.testing.plugin import pytest_addoption
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"

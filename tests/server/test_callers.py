@@ -6,8 +6,8 @@ import pytest
 from structlog.testing import capture_logs
 
 from server.test_sandboxes import outside
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import DYNAMODB, JSON_1_0, Admission, ApiRequest

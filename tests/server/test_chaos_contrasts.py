@@ -5,11 +5,11 @@ from uuid import NAMESPACE_URL, uuid5
 import pytest
 from boto3.dynamodb.types import TypeSerializer
 
-from trinamo.chaos.outcomes import contrasts
-from trinamo.chaos.outcomes.compare import Noise
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.outcomes import contrasts
+from trinamo.bugs.chaos.outcomes.compare import Noise
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
+from trinamo.bugs.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 
 TABLE = TableAddress(account="123456789012", region="us-east-1", name="shop")

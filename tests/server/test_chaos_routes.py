@@ -9,8 +9,9 @@ import trio
 
 from server.test_callers import send
 from server.test_sandboxes import item, outside
-from trinamo.chaos.suite import Suite
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.senders import Sender
+from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
 from trinamo.repeats.mocked.offers import MockedOffers
@@ -18,7 +19,6 @@ from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.subjects import Subjects, with_sources
 from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
-from trinamo.sources.sources import Sources
 
 
 @asynccontextmanager

@@ -3,11 +3,11 @@
 from templates.declaring import KEYED, Project
 from trinamo.access.accesses import ApiCall, accesses
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.records.runs import Address, Request, Site
-from trinamo.chaos.rules import KINDS
-from trinamo.chaos.suite import Suite
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.records.runs import Address, Request, Site
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.templates.deployment import read_deployment
 
 KEY = {"isbn": {"S": "1"}}

@@ -3,7 +3,7 @@ import json
 import pytest
 
 from chaos.deployment.deploying import allow, check, function, sam, table
-from trinamo.chaos.coverage import Coverage
+from trinamo.bugs.chaos.coverage import Coverage
 
 LEND = sam(function(allow("DeleteItem")))
 NAME = "name the templates with dynamodb_deployment or --deployment"

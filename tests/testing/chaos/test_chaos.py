@@ -10,8 +10,8 @@ import pytest
 from testing.chaos.chaos_project import FILES
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run, write
-from trinamo.chaos.kinds import RACE
-from trinamo.chaos.rules import KINDS
+from trinamo.bugs.chaos.kinds import RACE
+from trinamo.bugs.chaos.rules import KINDS
 from trinamo.faults.behaviors import RequestBehavior
 
 pytestmark = pytest.mark.slow

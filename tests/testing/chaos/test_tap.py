@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.suite import Suite
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.stacks import ProjectSources

@@ -6,8 +6,8 @@ import pytest
 
 from testing.chaos.chaos_runs import installed, run
 from testing.fresh_project import pytest_run, python_run, write
-from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.records.runs import Site
+from trinamo.bugs.chaos.coverage import Coverage
+from trinamo.bugs.chaos.records.runs import Site
 
 APP = """\
 def launch(client):

@@ -1,10 +1,10 @@
-"""Repeats users' calls for the rules of `trinamo.chaos`. The chaos of pytest and that of `trinamo run` share it.
+"""Repeats users' calls for the rules of `trinamo.bugs.chaos`. The chaos of pytest and that of `trinamo run` share it.
 
     def test_deposit(table):
         table.put_item(Item={"id": "ann", "balance": 0})
         deposit(table, "ann", 10)                # a GetItem, and then a PutItem
 
-The engine, `trinamo.chaos`, does no I/O: it yields a plan, such as "hold the PutItem of caller A while caller B deposits
+The engine, `trinamo.bugs.chaos`, does no I/O: it yields a plan, such as "hold the PutItem of caller A while caller B deposits
 too", and wants the run that results. This package makes that run, in one of two ways:
 
 1. If the test framework's adapter can make the call again, a *session* gives it an *order* for each caller. A `Performer`
@@ -14,11 +14,11 @@ too", and wants the run that results. This package makes that run, in one of two
    second call then, so caller B is a *replay* of the requests that the call sent in an earlier run.
 
 A *partner* is another call that can be a caller of a race. A *sender* describes where a request comes from: its test, its
-call and its lines of code. A *layer* sees each request of the server before the database does. `trinamo.chaos` defines call,
+call and its lines of code. A *layer* sees each request of the server before the database does. `trinamo.bugs.chaos` defines call,
 ordinary run, usual run and the other shared terms.
 
     journal      an undo log of the items that requests write
-    performer    applies a plan of `trinamo.chaos` to the requests of one call
+    performer    applies a plan of `trinamo.bugs.chaos` to the requests of one call
     sessions     examines a call that an adapter can repeat, with calls of other tests as `partners`
     subjects     does so for an adapter in another process, by `orders` and the control routes of chaos
     effects      takes the side effects that such an adapter reports

@@ -19,7 +19,7 @@ from trinamo.access.accesses import Access, table_of
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.records.runs import ItemId, Row
+from trinamo.bugs.chaos.records.runs import ItemId, Row
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress

@@ -14,8 +14,8 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Request, Run, items_written
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Request, Run, items_written
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.repeats.performer import Performer
 

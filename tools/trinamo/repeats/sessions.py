@@ -18,15 +18,15 @@ import attrs
 import orjson
 import trio
 
-from trinamo.chaos import schedule
-from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
-from trinamo.chaos.records.plans import Edits, Plan, outage
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Abandoned, Run, path_of
-from trinamo.chaos.records.writes import only_put_blindly
-from trinamo.chaos.suite import Suite
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos import schedule
+from trinamo.bugs.chaos.experiments import ExaminedCall, Partner, Subject
+from trinamo.bugs.chaos.records.plans import Edits, Plan, outage
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Abandoned, Run, path_of
+from trinamo.bugs.chaos.records.writes import only_put_blindly
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.chaos.deployment.reach import ASSUMES_ROLE
+from trinamo.bugs.chaos.deployment.reach import ASSUMES_ROLE
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN
 from trinamo.server.init.source import Source

@@ -1,6 +1,6 @@
 /** Which files are test code. `trinamo run` hands over its definition, with the changes of `--test-code`. */
 
-// For a run without that command. A test keeps this copy equal to `trinamo.findings.testcode`.
+// For a run without that command. A test keeps this copy equal to `trinamo.bugs.findings.testcode`.
 const DEFAULTS = [
   "(.*/)?([Tt]ests?|__tests__|__mocks__|__fixtures__|[Tt]est[-_]?([Uu]tils?|[Hh]elpers?))/.*",
   "(.*/)?(test_[^/]*|[^/]*_test|conftest|factories|fixtures|testing|tests|testutils)\\.py",

@@ -18,7 +18,7 @@ def advise(start: bool, stop: bool, as_json: bool, url: str, token: str | None) 
 
     The cluster watches requests only after --start, or with `trinamo dev --advice`.
     """
-    from trinamo.advice.text import lines_of
+    from trinamo.bugs.advice.text import lines_of
 
     if start and stop:
         raise click.UsageError("--start and --stop cannot be used together")

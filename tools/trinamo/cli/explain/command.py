@@ -6,8 +6,8 @@ from importlib import resources
 
 import click
 
+from trinamo.bugs.findings.names import event_names
 from trinamo.cli.common.examples import examples
-from trinamo.findings.names import event_names
 
 
 @click.command(

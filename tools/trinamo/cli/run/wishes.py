@@ -8,9 +8,9 @@ import attrs
 import click
 
 from trinamo.base.text import decode_text
+from trinamo.bugs.findings.baseline import Baseline
+from trinamo.bugs.findings.testcode import TestCode
 from trinamo.cli.run.chaos.options import CHAOS_RUNS
-from trinamo.findings.baseline import Baseline
-from trinamo.findings.testcode import TestCode
 
 
 @attrs.frozen(kw_only=True)

@@ -13,9 +13,9 @@ from typing import Any
 import attrs
 import trio
 
-from trinamo.chaos.experiments import Subject
-from trinamo.chaos.records.runs import Tree
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.experiments import Subject
+from trinamo.bugs.chaos.records.runs import Tree
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, EffectLog
 from trinamo.repeats.mocked.exchanges import Exchange

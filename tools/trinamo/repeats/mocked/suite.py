@@ -12,19 +12,19 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Access
-from trinamo.chaos.coverage import Coverage, name_of
-from trinamo.chaos.deployment.audit import TABLE
-from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
-from trinamo.chaos.outcomes.evidence import finding_of
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Request, Site, Tree
-from trinamo.chaos.rules import KINDS
-from trinamo.chaos.rules.invalid_request import INVALID
-from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
-from trinamo.chaos.selection.turns import Demand
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.coverage import Coverage, name_of
+from trinamo.bugs.chaos.deployment.audit import TABLE
+from trinamo.bugs.chaos.experiments import ExaminedCall, Subject, Verdict
+from trinamo.bugs.chaos.outcomes.evidence import finding_of
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Request, Site, Tree
+from trinamo.bugs.chaos.rules import KINDS
+from trinamo.bugs.chaos.rules.invalid_request import INVALID
+from trinamo.bugs.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
+from trinamo.bugs.chaos.selection.turns import Demand
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Finding
 from trinamo.faults.behaviors import BATCHES, PAGES
-from trinamo.findings.model import Finding
 from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange, with_items
 from trinamo.repeats.mocked.provenance import OwnPart, is_placeholder, own_parts
 from trinamo.repeats.mocked.replay import BATCHED, PAGED, made_up_schema

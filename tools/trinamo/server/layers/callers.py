@@ -9,8 +9,8 @@ from typing import Any, Final
 from urllib.parse import parse_qsl, urlencode
 
 from trinamo.base.log import Logger
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest
 
 HEADER: Final = "Trinamo-Caller"

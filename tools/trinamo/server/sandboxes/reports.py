@@ -29,7 +29,7 @@ async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tre
 def _findings(observations: list[Tree], usage: ClusterUsage) -> list[Tree]:
     if not observations:
         return []
-    from trinamo.advice.adviser import conclude
+    from trinamo.bugs.advice.adviser import conclude
 
     findings: list[Tree] = conclude(observations, usage.prices)["findings"]
     return findings

@@ -15,8 +15,15 @@ import attrs
 import orjson
 
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.deployment.model import DeployedFunction, DeployedTable, Deployment, Grant, Place, Role
-from trinamo.findings.model import Location
+from trinamo.bugs.chaos.deployment.model import (
+    DeployedFunction,
+    DeployedTable,
+    Deployment,
+    Grant,
+    Place,
+    Role,
+)
+from trinamo.bugs.findings.model import Location
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown
 from trinamo.server.init.no_echo import without_no_echo

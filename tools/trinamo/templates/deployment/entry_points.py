@@ -8,7 +8,7 @@ from typing import Final
 
 import orjson
 
-from trinamo.chaos.deployment.model import EntryPoint
+from trinamo.bugs.chaos.deployment.model import EntryPoint
 from trinamo.templates.deployment.discovery import Repository, text_in
 from trinamo.templates.survey import Code
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from trinamo.chaos.deployment.model import Grant, Place
+from trinamo.bugs.chaos.deployment.model import Grant, Place
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, may_match, stand_in
 

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
-from trinamo.chaos.deployment.reach import ASSUMES_ROLE
+from trinamo.bugs.chaos.deployment.reach import ASSUMES_ROLE
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import is_served

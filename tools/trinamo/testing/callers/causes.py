@@ -15,7 +15,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
-from trinamo.chaos.records.runs import Abandoned
+from trinamo.bugs.chaos.records.runs import Abandoned
 from trinamo.testing.callers.context import current_caller as current_caller
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.patches.import_hooks import when_imported

@@ -9,7 +9,7 @@ import linecache
 from collections.abc import Iterable
 from types import CodeType
 
-from trinamo.findings.model import Location
+from trinamo.bugs.findings.model import Location
 from trinamo.testing.callers.lines import Line
 
 

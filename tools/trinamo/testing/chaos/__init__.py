@@ -4,7 +4,7 @@
         table.put_item(Item={"id": "a", "balance": 0})
         assert deposit(table, "a", 10) == 10  # reads the item with GetItem, and writes the sum with PutItem
 
-This test passes, although two concurrent deposits can lose money. The *engine*, `trinamo.chaos`, decides which runs to make,
+This test passes, although two concurrent deposits can lose money. The *engine*, `trinamo.bugs.chaos`, decides which runs to make,
 and judges them. Its docstring defines call, ordinary run, usual run and the other shared terms. This package only records calls,
 and makes them on the engine's orders, in two *passes* over the tests:
 

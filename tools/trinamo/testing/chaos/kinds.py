@@ -9,9 +9,9 @@ from typing import Any, Final
 
 import pytest
 
-from trinamo.chaos import rules
+from trinamo.bugs.chaos import rules
+from trinamo.bugs.findings.names import event_names
 from trinamo.faults.behaviors import RequestBehavior
-from trinamo.findings.names import event_names
 
 KINDS: Final = tuple(dict.fromkeys([*map(str, RequestBehavior), *rules.KINDS]))
 """All names that the option and the marker take: the behaviors of AWS, followed by the engine's other kinds of bugs."""

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
-from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
-from trinamo.advice.text import findings_of, large_gaps, skipped_lines
-from trinamo.findings.accounts import Account
-from trinamo.findings.model import Finding
-from trinamo.findings.senders import Sender
-from trinamo.findings.text import counted
+from trinamo.bugs.advice.adviser import Adviser, conclude
+from trinamo.bugs.advice.findings import FINDINGS_MAX, accepted_rules
+from trinamo.bugs.advice.text import findings_of, large_gaps, skipped_lines
+from trinamo.bugs.findings.accounts import Account
+from trinamo.bugs.findings.model import Finding
+from trinamo.bugs.findings.senders import Sender
+from trinamo.bugs.findings.text import counted
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place

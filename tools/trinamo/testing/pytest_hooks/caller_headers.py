@@ -14,8 +14,8 @@ from typing import Final
 
 import pytest
 
-from trinamo.findings.model import Location
-from trinamo.findings.senders import Sender
+from trinamo.bugs.findings.model import Location
+from trinamo.bugs.findings.senders import Sender
 from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, as_field, header_of
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import Calls, SdkCall

@@ -18,8 +18,8 @@ from typing import Final
 
 import pytest
 
-from trinamo.sources.commands import runner_command
-from trinamo.sources.redaction import HIDDEN, without_secrets, without_value
+from trinamo.bugs.sources.commands import runner_command
+from trinamo.bugs.sources.redaction import HIDDEN, without_secrets, without_value
 from trinamo.testing.patches.pytest import ungrouped_options
 
 _SETTINGS: Final = ("dynamodb_", "trinamo", "python", "asyncio_", "anyio_", "trio_", "usefixtures", "addopts")

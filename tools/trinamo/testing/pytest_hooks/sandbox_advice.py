@@ -8,11 +8,11 @@ from typing import Any, Final
 
 import pytest
 
-from trinamo.advice.findings import merged
-from trinamo.advice.text import findings_of, large_gaps, skipped_lines
-from trinamo.findings.accounts import Account
-from trinamo.findings.model import Finding
-from trinamo.findings.text import counted
+from trinamo.bugs.advice.findings import merged
+from trinamo.bugs.advice.text import findings_of, large_gaps, skipped_lines
+from trinamo.bugs.findings.accounts import Account
+from trinamo.bugs.findings.model import Finding
+from trinamo.bugs.findings.text import counted
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
 from trinamo.testing.shared.cluster import SharedCluster
 

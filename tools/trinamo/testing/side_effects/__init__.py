@@ -4,7 +4,7 @@
         save_order(table, "o1")    # sends a PutItem
         send_receipt(table, "o1")  # sends a GetItem, and then connects to a mail server
 
-After the ordinary run, chaos repeats a call many times, or reruns the whole test (`trinamo.chaos` has these terms). It can undo
+After the ordinary run, chaos repeats a call many times, or reruns the whole test (`trinamo.bugs.chaos` has these terms). It can undo
 the PutItem, but it cannot take back a mail. This package keeps it from sending more mails:
 
 1. Just before `send_receipt` connects, a *sensor* notices it. A sensor is an audit hook, a patch or a profile function. It

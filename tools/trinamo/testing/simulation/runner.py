@@ -90,8 +90,8 @@ class TestRunner:
         return os.environ.get(REPLAY_VARIABLE) or None
 
     def replay_command(self, token: str) -> str:
-        from trinamo.sources.commands import runner_command
-        from trinamo.sources.redaction import without_secrets
+        from trinamo.bugs.sources.commands import runner_command
+        from trinamo.bugs.sources.redaction import without_secrets
 
         words = [sys.executable, *without_secrets(sys.orig_argv[1:])]
         return runner_command(words, Path.cwd(), {REPLAY_VARIABLE: token})

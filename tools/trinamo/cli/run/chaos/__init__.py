@@ -20,7 +20,7 @@ A *side effect* is something that chaos cannot undo, such as a sent email. It li
 has *allowed* it. Input that the test never had is *made up*. A time budget divides the kinds of bugs into *stages*, and
 steps 2 and 3 are then made for each stage.
 
-The *engine*, `trinamo.chaos`, plans the *checks*, each of which tries one kind of bug at one place, and judges them. Its
+The *engine*, `trinamo.bugs.chaos`, plans the *checks*, each of which tries one kind of bug at one place, and judges them. Its
 `Suite` holds the findings and the *coverage*, in which each site is either examined or *listed* with the reason why not.
 An adapter names the test and the lines of each request in the *caller header*. The server shows requests to chaos through
 a *layer*, which is a function that each request passes on its way to the database. A *mocked call* is one whose SDK the

@@ -5,9 +5,9 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from trinamo.base.text import printable
+from trinamo.bugs.findings.text import LISTED_MAX, counted
 from trinamo.cli.run.execution import Execution
 from trinamo.cli.run.summary import OUTPUT_HEADING, OUTPUT_MARK
-from trinamo.findings.text import LISTED_MAX, counted
 
 EXPLAINED_MAX: Final = 3  # executions; later ones mostly fail for the same reason
 OUTPUT_LINES_MAX: Final = 20

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from trinamo.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.cli.run.chaos.failures import Failures
 from trinamo.cli.run.chaos.reports import Reports, diverted
 from trinamo.cli.run.execution import Command, Execution

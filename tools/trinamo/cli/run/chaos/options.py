@@ -72,8 +72,8 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
         if values["deployment"]:
             raise click.UsageError("--deployment needs --chaos")
         return values
-    from trinamo.chaos.rules import KINDS
-    from trinamo.findings.names import event_names
+    from trinamo.bugs.chaos.rules import KINDS
+    from trinamo.bugs.findings.names import event_names
 
     if not math.isfinite(values["chaos_budget"] or 0):
         raise click.UsageError("--chaos-budget must be a number of seconds")

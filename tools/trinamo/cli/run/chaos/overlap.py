@@ -19,10 +19,10 @@ from typing import Final
 import attrs
 import orjson
 
-from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Request, Site
-from trinamo.chaos.site_names import name_of
+from trinamo.bugs.chaos.coverage import Coverage
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Request, Site
+from trinamo.bugs.chaos.site_names import name_of
 
 REMEDY: Final = (
     "give each test the keys of a new sandbox (POST /_trinamo/sandboxes),"

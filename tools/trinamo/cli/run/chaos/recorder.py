@@ -13,9 +13,10 @@ import click
 import orjson
 
 from trinamo.base.text import printable
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Tree
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Tree
+from trinamo.bugs.findings.senders import Sender
+from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.effects import EffectLog
@@ -26,7 +27,6 @@ from trinamo.repeats.traces import Target, Trace
 from trinamo.server.layers.callers import declared_sender
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
-from trinamo.sources.sources import Sources
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

@@ -22,9 +22,9 @@ from typing import Final
 
 import attrs
 
+from trinamo.bugs.findings.text import LISTED_MAX
 from trinamo.cli.run.chaos import report_formats as formats
 from trinamo.cli.run.chaos.file_listing import Listing, Stamp, list_files, stamp_of
-from trinamo.findings.text import LISTED_MAX
 
 ENTRIES_MAX: Final = 100_000  # files and folders of one listing, which then takes about two seconds
 BYTES_MAX: Final = 512 << 20

@@ -20,7 +20,7 @@ it.
 
 from collections.abc import Collection, Hashable, Iterable
 
-from trinamo.chaos.coverage import Coverage, name_of
+from trinamo.bugs.chaos.coverage import Coverage, name_of
 from trinamo.cli.run.execution import Execution
 from trinamo.repeats.effects import Effect, EffectLog
 from trinamo.repeats.traces import Trace, TracedCall

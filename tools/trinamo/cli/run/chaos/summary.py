@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.base.text import printable
-from trinamo.chaos.coverage import REASONS, Coverage
-from trinamo.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.coverage import REASONS, Coverage
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.findings.accounts import Account
+from trinamo.bugs.findings.text import LISTED_MAX, counted
 from trinamo.cli.run.chaos.recorder import TestId
-from trinamo.findings.accounts import Account
-from trinamo.findings.text import LISTED_MAX, counted
 from trinamo.repeats.traces import Trace
 from trinamo.server.layers.callers import HEADER
 

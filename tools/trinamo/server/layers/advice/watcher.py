@@ -13,11 +13,11 @@ from trinamo.access.expression_form import with_expressions
 from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
-from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import SeenExchange, TableFacts
-from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
-from trinamo.findings.senders import RequestReference, Sender
+from trinamo.bugs.advice.adviser import Adviser, conclude
+from trinamo.bugs.advice.exchanges import SeenExchange, TableFacts
+from trinamo.bugs.advice.findings import Recent, accepted_rules
+from trinamo.bugs.findings.senders import RequestReference, Sender
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

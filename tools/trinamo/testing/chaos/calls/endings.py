@@ -18,10 +18,10 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Request
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Request
+from trinamo.bugs.chaos.suite import Suite
 from trinamo.testing.chaos.calls.outcomes import result_of
 
 _NO_ERRORS: Final = (StopIteration, StopAsyncIteration)  # they pass through a frame that iterates or awaits

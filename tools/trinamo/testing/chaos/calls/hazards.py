@@ -18,9 +18,9 @@ thread's effect counts for every call of the test.
 
 from collections.abc import Iterable, Sequence
 
-from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Site
+from trinamo.bugs.chaos.coverage import Coverage
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Site
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.side_effects.watch import SideEffect
 

@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import Any, Final
 from uuid import UUID
 
-from trinamo.chaos.records.results import Result
+from trinamo.bugs.chaos.records.results import Result
 from trinamo.testing.callers.stacks import ProjectSources
 
 DEPTH_MAX: Final = 12

@@ -18,7 +18,7 @@ import inspect
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Final
 
-from trinamo.chaos.records.results import Origin
+from trinamo.bugs.chaos.records.results import Origin
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import SdkCall, latest_call
 from trinamo.testing.chaos.calls.visits import sender_of

@@ -18,11 +18,11 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Request, Site, path_of
-from trinamo.chaos.selection.forms import profile_of
-from trinamo.chaos.selection.turns import Demand
-from trinamo.chaos.suite import SAME_PROFILE_MAX, Suite
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Request, Site, path_of
+from trinamo.bugs.chaos.selection.forms import profile_of
+from trinamo.bugs.chaos.selection.turns import Demand
+from trinamo.bugs.chaos.suite import SAME_PROFILE_MAX, Suite
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.invocations import can_be_invoked

@@ -18,9 +18,9 @@ import attrs
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.records.held_locks import WRITES_MAX, OrdinaryWrite, may_concern_a_lock
-from trinamo.chaos.records.runs import Request, Site
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.records.held_locks import WRITES_MAX, OrdinaryWrite, may_concern_a_lock
+from trinamo.bugs.chaos.records.runs import Request, Site
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal

@@ -12,7 +12,7 @@ from contextlib import ExitStack, closing, contextmanager
 from types import MethodType
 from typing import Any, Final
 
-from trinamo.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.testing.callers.context import current_caller
 from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.sensing import unsensed

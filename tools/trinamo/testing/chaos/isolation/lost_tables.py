@@ -18,7 +18,7 @@ import trio
 
 from trinamo.access.accesses import tables_of, writes_items
 from trinamo.access.operations import Trait, row_of
-from trinamo.findings.model import Location
+from trinamo.bugs.findings.model import Location
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Protocol
 from weakref import WeakSet
 
-from trinamo.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.testing.patches.botocore import is_async, wrap_api_calls
 from trinamo.testing.patches.support import patch_when_imported, replace
 from trinamo.testing.patches.unittest import MOCK_MODULES, name_of_mock, parents_of_mock

@@ -17,9 +17,9 @@ from typing import Any, Final
 import attrs
 import trio
 
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.results import Result
-from trinamo.chaos.records.runs import Abandoned
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.results import Result
+from trinamo.bugs.chaos.records.runs import Abandoned
 from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.replay import Replay
 from trinamo.repeats.mocked.suite import MockedSuite

@@ -18,11 +18,11 @@ from typing import Any
 import pytest
 
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos import rules
-from trinamo.chaos.experiments import ExaminedCall, Subject
-from trinamo.chaos.outcomes import evidence
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.records.runs import Site
+from trinamo.bugs.chaos import rules
+from trinamo.bugs.chaos.experiments import ExaminedCall, Subject
+from trinamo.bugs.chaos.outcomes import evidence
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import Site
 from trinamo.faults.behaviors import RequestBehavior
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.chaos.calls.hazards import Hazards

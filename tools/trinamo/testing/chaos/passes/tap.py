@@ -11,8 +11,8 @@ from typing import Any
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place

@@ -6,9 +6,9 @@ from typing import NamedTuple
 import attrs
 import pytest
 
-from trinamo.chaos.records.reasons import Reason
-from trinamo.chaos.suite import Suite
-from trinamo.findings.model import Finding
+from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.suite import Suite
+from trinamo.bugs.findings.model import Finding
 from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.selection import Choice
 from trinamo.testing.chaos.isolation.collected import CollectedValues

@@ -25,7 +25,7 @@ from typing import Any, Final
 import trio
 from anyio.streams.memory import MemoryObjectReceiveStream, MemoryObjectSendStream
 
-from trinamo.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.chaos.calls.invocations import Invocation
 from trinamo.testing.patches.interpreter import Function, Patches

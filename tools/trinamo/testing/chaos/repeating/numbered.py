@@ -17,9 +17,9 @@ import orjson
 
 from trinamo.access.pages import start_of
 from trinamo.access.writes import is_relative
-from trinamo.chaos.experiments import Verdict
-from trinamo.chaos.records.runs import Request
-from trinamo.chaos.records.writes import claims_keys
+from trinamo.bugs.chaos.experiments import Verdict
+from trinamo.bugs.chaos.records.runs import Request
+from trinamo.bugs.chaos.records.writes import claims_keys
 from trinamo.faults.behaviors import BATCHES, LAGS, PAGES, RequestBehavior, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

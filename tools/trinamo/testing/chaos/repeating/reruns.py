@@ -11,9 +11,9 @@ from collections.abc import Awaitable, Callable, Hashable
 from types import CodeType
 from typing import Any
 
-from trinamo.chaos.kinds import RACE
-from trinamo.chaos.records.runs import DELIVERY, Address, Request, Site
-from trinamo.findings.senders import Sender
+from trinamo.bugs.chaos.kinds import RACE
+from trinamo.bugs.chaos.records.runs import DELIVERY, Address, Request, Site
+from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.traces import Trace

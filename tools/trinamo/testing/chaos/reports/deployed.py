@@ -14,8 +14,8 @@ import pytest
 
 from trinamo.access.accesses import tables_of
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.deployment.audit import NEEDS_DEPLOYMENT, Audit
-from trinamo.chaos.suite import Suite
+from trinamo.bugs.chaos.deployment.audit import NEEDS_DEPLOYMENT, Audit
+from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal

@@ -13,7 +13,7 @@ import orjson
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.records.facts import untyped
+from trinamo.bugs.chaos.records.facts import untyped
 from trinamo.testing.simulation.records import Attempt
 
 Item = Mapping[str, Any]

@@ -8,12 +8,12 @@ import orjson
 
 from trinamo.access.accesses import Access
 from trinamo.base.text import printable
-from trinamo.chaos.outcomes.evidence import summary_of
-from trinamo.chaos.records.facts import shortened, untyped
-from trinamo.chaos.records.runs import Address, Request, Site
-from trinamo.findings.model import Step
-from trinamo.findings.senders import Sender
-from trinamo.findings.text import counted
+from trinamo.bugs.chaos.outcomes.evidence import summary_of
+from trinamo.bugs.chaos.records.facts import shortened, untyped
+from trinamo.bugs.chaos.records.runs import Address, Request, Site
+from trinamo.bugs.findings.model import Step
+from trinamo.bugs.findings.senders import Sender
+from trinamo.bugs.findings.text import counted
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.callers.lines import Line
 from trinamo.testing.callers.locations import location

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.findings.text import counted
+from trinamo.bugs.findings.text import counted
 from trinamo.server.triggers.functions import TIMEOUT_S, LambdaContext, name_of, takes_context
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
 from trinamo.testing.simulation.stream_order import batches

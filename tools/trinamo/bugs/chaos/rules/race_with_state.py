@@ -1,0 +1,81 @@
+"""Finds a call that checks a text, such as a status, and then replaces it without a condition.
+
+A second call of the same function shows this bug only if the new text fails the check. So a rival sets a text that other
+updates of the code set, such as "canceled". The attribute's name plays no part: if the call does not write when the rival
+comes first, that shows that it checks the attribute.
+"""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import Final
+
+from trinamo.access.accesses import Action, table_of
+from trinamo.access.writes import assigned_texts
+from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.bugs.chaos.kinds import RACE
+from trinamo.bugs.chaos.races.locks import Locking, locking_of
+from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
+from trinamo.bugs.chaos.records.facts import shortened
+from trinamo.bugs.chaos.records.runs import Request, Tree, written
+from trinamo.bugs.chaos.records.times import holds_a_time
+from trinamo.bugs.chaos.records.writes import compares_values
+
+TEXTS_MAX: Final = 6  # of one write; each costs a run
+
+
+def checks(call: ExaminedCall) -> Iterator[Check]:
+    for read, write, before, after in read_then_edited(call.usual):
+        # A condition on a value may check the state again, and a read of several items is no check of one item.
+        if len(read.found) != 1 or compares_values(write):
+            continue
+        if states := _other_states(call, read, write, before.item or {}, after.item or {}):
+            experiment = partial(_examine, call, Rival.between(read, write, before), states)
+            yield Check(RACE, write, experiment, ("state", read.site))
+
+
+def _other_states(
+    call: ExaminedCall, read: Request, write: Request, old: Tree, new: Tree
+) -> list[tuple[str, str]]:
+    """Return attributes that the write replaces, with texts that other updates give them.
+
+    A state has few values, unlike a title. So the attributes with the fewest come first.
+    """
+    replaced = {
+        name for part in write.accesses for name in assigned_texts(part) if old.get(name) != new.get(name)
+    }
+    # A time is no state.
+    times = {name for name in new if holds_a_time(new, name)}
+    texts: dict[str, set[str]] = {name: set() for name in sorted(replaced - times)}
+    # Collect the texts from the updates of this table in all tests.
+    for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.UPDATE) if texts else ():
+        for name, text in assigned_texts(part).items():
+            if name in texts and {"S": text} not in (old.get(name), new.get(name)):
+                texts[name].add(text)
+    names = sorted(texts, key=lambda name: len(texts[name]))
+    return [(name, text) for name in names for text in sorted(texts[name])][:TEXTS_MAX]
+
+
+def _examine(call: ExaminedCall, rival: Rival, states: Sequence[tuple[str, str]]) -> Experiment:
+    """This is advice, because no test has shown that both updates can meet at one item.
+
+    if load(order)["status"] != "canceled": table.update_item(Key=order, UpdateExpression="SET #status = :shipped", ...)
+    """
+    for name, text in states:
+        in_order, between = rival.setting(name, {"S": text}).plans()
+        serial = yield from call.run(in_order)
+        if written(serial.of("A")) or call.crashes(serial):
+            continue  # the call does not check for that text
+        raced = yield from call.run(between)
+        write = raced.find(rival.when)
+        # There is no race if A's write has failed, or if it has an optimistic lock that a real B would have broken.
+        if write is None or not write.wrote or (yield from locking_of(call, write)) is Locking.OBEYED:
+            return None
+        harm = "A does not write if it reads that value, but its write replaced it"
+        evidence = f"B set {name} to {shortened(repr(text))} after A's read, as another update does. {harm}"
+        return Verdict(
+            write, evidence, confirmed=False, compared=(serial, raced), origin=raced.find(rival.read)
+        )
+    return None
+
+
+RULE: Final = Rule(checks)

@@ -1,0 +1,118 @@
+"""The fixes that chaos chooses from (`bugs/chaos/remedies/`), and those that it shares with the adviser.
+
+A fix has about two sentences. Its alternatives and rare cases are in its rule's section of the manual, with their code.
+It must be right for every ordinary program that sends the same requests, including the branches that no test takes. So
+whatever depends on intent is a condition that the reader can check. It begins with a step that the call has not taken, and
+that DynamoDB allows: the read before a write may be consistent already, or it may be of a GSI.
+What all transactions need, such as retries, is said once in a report (`closing.py`).
+
+Code that follows a fix literally must get no further finding, return what it returned before, and work with eight callers
+at once. `tests/chaos/test_fixes.py` tries each one.
+"""
+
+from typing import Final
+
+IN_A_TRANSACTION: Final = "in one TransactWriteItems"
+"""Every fix that advises a transaction has these words."""
+RETRY: Final = (
+    "If CancellationReasons has TransactionConflict, ThrottlingError or ProvisionedThroughputExceeded, retry with jittered"
+    " backoff for 20 seconds."
+)
+
+CATCH_EXPECTED: Final = "Catch only the error codes that you expect, and raise the others."
+GROWING_ITEM: Final = "Store each entry as an item of its own, or reject an entry beyond a limit."
+
+# A write that depends on a read.
+OPTIMISTIC_LOCK: Final = (
+    f"Use an optimistic lock: {IN_A_TRANSACTION}, write only what changes, under the condition that each value that the"
+    " call has used is unchanged or still missing. If the condition fails, back off, get the item from the table with"
+    " ConsistentRead, and start over."
+)
+NUMBER: Final = (
+    "Add or append in the UpdateExpression, with the call's checks as its condition, and send the call's writes"
+    f" {IN_A_TRANSACTION}, which a retry cannot apply twice. If any branch needs the result or computes it differently, as"
+    " with a cap, use an optimistic lock instead."
+)
+IN_PLACE: Final = (
+    "Use an optimistic lock if any branch writes or returns a value that it computes from the read, makes more writes, or"
+    " has a check that its own write makes false. Otherwise change only that attribute, map entry or element in an"
+    " UpdateExpression, with the call's checks as its condition."
+)
+CHECK: Final = (
+    "Make the call's whole check the write's condition, and store a new request ID. If the condition fails, read"
+    " consistently, and act as on a failed check unless you find your ID. If any branch writes values from the read, or"
+    " makes more writes, use an optimistic lock instead."
+)
+TAKE_LOCK: Final = (
+    "Take the lock with one write that stores a new ID, under the condition that the lock passes the call's check or"
+    " already has that ID. Release it under the condition that it has your ID, and ignore a failure of that condition."
+)
+INDEX_AS_GUARD: Final = (
+    "Replace the check with a condition on one item, such as a marker for a unique value or a counter for a limit. Create"
+    f" that item for your existing data, and change it {IN_A_TRANSACTION} with every write that affects the check."
+)
+VERSION_OF_RANGE: Final = (
+    "Keep a version in an item outside the range, and read it before the range, both with ConsistentRead. Raise it"
+    f" {IN_A_TRANSACTION} with every write to the range, under the condition that it is unchanged or still missing, and"
+    " start over if that fails."
+)
+MESSAGES_LAST: Final = "Send messages only after the write has succeeded."
+"""Follows the fix of a race if the call sends a message."""
+
+# A read whose range the call does not change.
+READ_CONSISTENTLY: Final = "Set ConsistentRead to true, or use the values that the write returns."
+READ_THE_TABLE: Final = (
+    "To see a recent write, read the table by its key with ConsistentRead, or use the values that you wrote. If the key is"
+    " unknown, do not take a miss as final: fail, and try again later."
+)
+
+# A write that is sent again.
+APPLY_ONCE: Final = (
+    f"Send the call's writes {IN_A_TRANSACTION}, whose ClientRequestToken keeps a retry from applying them twice. If the"
+    " result may be inexact, as with page views, accept this finding."
+)
+NEW_VALUE: Final = (
+    f"Use an optimistic lock: get the number first with ConsistentRead, send the call's writes {IN_A_TRANSACTION} under the"
+    " condition that it is unchanged or still missing, and start over if that fails. If the number is an ID that may have"
+    " gaps, use the one that UpdateItem returns, and accept lost_answer."
+)
+ONE_TOKEN: Final = (
+    f"Send the write, with any condition that it has, {IN_A_TRANSACTION}. Retry only that request, with the same"
+    " ClientRequestToken in each attempt."
+)
+KEEP_THE_CONDITION: Final = (
+    f"Send the call's writes and their conditions {IN_A_TRANSACTION}, so that a retry cannot fail on its own write."
+    " A transaction returns no values, so read those that you need first, and add the condition that they are unchanged."
+)
+REQUEST_ID: Final = (
+    "Store a new request ID in the item. If the condition fails or the outcome is unknown, get the item with"
+    " ConsistentRead, and go on if it has your ID."
+)
+
+# Other calls that need a transaction or a condition.
+MARK_THE_RECORD: Final = (
+    "Put a marker for each record, keyed by the handler's name and the eventID or messageId, under the condition"
+    f" attribute_not_exists and {IN_A_TRANSACTION} with the record's writes. Keep the markers in a table without a stream,"
+    " and skip a record whose marker exists."
+)
+KEY_FROM_RECORD: Final = (
+    "Build the item's key and values from the record, such as from its eventID or messageId, so that a second delivery puts"
+    " the same item. If the key must stay as it is, or any branch makes another write, use a marker instead."
+)
+ALL_OR_NOTHING: Final = (
+    f"Send the call's writes {IN_A_TRANSACTION}. If they cannot share one, make each write safe to repeat, and let another"
+    " attempt continue past the writes that are done."
+)
+_MAY_EXIST: Final = "If the item may exist already, use an UpdateItem, which keeps its other attributes."
+CREATE_OR_UPDATE: Final = (
+    f"{_MAY_EXIST} If it must be new, add the condition attribute_not_exists and store a new request ID; reject the call if"
+    " the condition fails, unless a consistent GetItem finds your ID."
+)
+CREATE_IN_TRANSACTION: Final = (
+    f"{_MAY_EXIST} If it must be new, add the condition attribute_not_exists, and send the call's writes"
+    f" {IN_A_TRANSACTION}."
+)
+RETRY_CONFLICTS: Final = f"{RETRY} Only the reason ConditionalCheckFailed means that a condition has failed."
+RETRY_THE_COUNTER: Final = (
+    f"{RETRY} If callers rarely share the item, or if they retry the call, accept this finding."
+)
