@@ -20,8 +20,8 @@ from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.request_log import subject_of
 from trinamo.model.requests.operations import SERVICES, service_of
 from trinamo.server.layers.advice.watcher import Watcher
+from trinamo.server.layers.behaviors.chaos import Chaos
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.usage.prices import PRICES
 from upstream.engines import as_remote, front
 

@@ -12,9 +12,9 @@ from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.operations import service_of
-from trinamo.repeats.orders import TAKEN_MAX, ending_of
-from trinamo.repeats.performer import request_of
 from trinamo.server.layers.callers import read_sender
+from trinamo.server.repeats.orders import TAKEN_MAX, ending_of
+from trinamo.server.repeats.performer import request_of
 
 HERE, ELSEWHERE = "at=feed.js:3&at=feed.js:9", "at=feed.js:3&at=feed.js:20"
 

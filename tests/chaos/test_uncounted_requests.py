@@ -5,8 +5,8 @@ import pytest
 import trinamo.testing
 from trinamo.client import connect
 from trinamo.model.requests.errors import ApiError
-from trinamo.repeats.sessions import uncounted
 from trinamo.server.calls import call
+from trinamo.server.repeats.sessions import uncounted
 
 
 async def test_a_repeat_is_throttled(autojump_clock):

@@ -5,8 +5,8 @@ import sys
 import pytest
 
 from cli.test_run_chaos import Project
-from trinamo.cli.run.chaos.runner_flags import with_configured_flags
-from trinamo.cli.run.chaos.serial_runners import may_be_parallel
+from trinamo.cli.run.chaos_adapter.runner_flags import with_configured_flags
+from trinamo.cli.run.chaos_adapter.serial_runners import may_be_parallel
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from trinamo.cli.run.chaos.report_formats import named_reports
-from trinamo.cli.run.chaos.reports import Reports, diverted
+from trinamo.cli.run.chaos_adapter.report_formats import named_reports
+from trinamo.cli.run.chaos_adapter.reports import Reports, diverted
 
 JUNIT = '<?xml version="1.0"?>\n<!-- tests -->\n<testsuites name="ordinary">'
 LCOV = "TN:\nSF:src/a.js\nFN:1,a\n"

@@ -13,8 +13,8 @@ from trinamo.faults.behaviors import RequestBehavior, fitting
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.advice.watcher import Watcher
-from trinamo.server.layers.chaos.at_random import RandomChaos
-from trinamo.server.layers.chaos.chaos import Chaos
+from trinamo.server.layers.behaviors.at_random import RandomChaos
+from trinamo.server.layers.behaviors.chaos import Chaos
 from trinamo.usage.charges import WRITE_THROTTLES
 from trinamo.usage.meter import Meter
 from trinamo.usage.prices import PRICES

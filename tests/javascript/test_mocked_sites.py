@@ -5,9 +5,9 @@ import pytest
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.repeats.mocked.sites import MockedSites
-from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.repeats.subjects import with_sources
+from trinamo.server.repeats.mocked.sites import MockedSites
+from trinamo.server.repeats.mocked.suite import MockedSuite
+from trinamo.server.repeats.subjects import with_sources
 
 
 @pytest.fixture

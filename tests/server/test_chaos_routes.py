@@ -13,12 +13,12 @@ from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
-from trinamo.repeats.mocked.offers import MockedOffers
-from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.repeats.subjects import Subjects, with_sources
 from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
+from trinamo.server.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
+from trinamo.server.repeats.mocked.offers import MockedOffers
+from trinamo.server.repeats.mocked.suite import MockedSuite
+from trinamo.server.repeats.subjects import Subjects, with_sources
 
 
 @asynccontextmanager

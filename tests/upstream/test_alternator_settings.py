@@ -14,8 +14,8 @@ from trinamo.client import Set, connect
 from trinamo.client.errors import ValidationError
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.signing import Credentials
+from trinamo.server.layers.behaviors.at_random import RandomChaos
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.at_random import RandomChaos
 from trinamo.server.upstream.forwarder import RemoteFailed
 from upstream.alternator import ISOLATION, alternator, alternator_in_thread
 from upstream.alternator_roles import EVERYTHING, Role

@@ -8,8 +8,8 @@ import trio
 
 from trinamo.model.requests.signing import Credentials
 from trinamo.server.control.live_cluster import NeedsNodes
+from trinamo.server.layers.behaviors.at_random import RandomChaos
 from trinamo.server.layers.chain import Place
-from trinamo.server.layers.chaos.at_random import RandomChaos
 from trinamo.server.upstream.forwarder import RemoteFailed
 from trinamo.usage.charges import WRITE_UNITS
 from upstream.engines import as_remote, call, error_of, front, ids, key, names, puts, scripted, table

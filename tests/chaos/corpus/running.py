@@ -15,9 +15,7 @@ from javascript.workspace import SECONDS_MAX, Project
 from own_settings import neutral_environment
 
 RUNNERS = ("python", "vitest", "jest")
-NO_REPEATS = (
-    "\nfrom trinamo.testing.chaos.calls import selection\nselection.can_be_invoked = lambda _: False\n"
-)
+NO_REPEATS = "\nfrom trinamo.testing.chaos_adapter.calls import selection\nselection.can_be_invoked = lambda _: False\n"
 SARIF = "findings.sarif"
 
 

@@ -8,7 +8,7 @@ import pytest
 from testing.chaos.adapter_project import FILES
 from testing.chaos.chaos_runs import installed, run
 from testing.fresh_project import pytest_run, python_run, write
-from trinamo.testing.chaos.kinds import KINDS
+from trinamo.testing.chaos_adapter.kinds import KINDS
 from trinamo.testing.patches.support import OLDEST
 
 pytestmark = pytest.mark.slow

@@ -2,7 +2,14 @@
 
 import pytest
 
-from trinamo.testing.chaos.isolation.gate_rules import Effect, History, Phase, Sender, needs_notice, permits
+from trinamo.testing.chaos_adapter.isolation.gate_rules import (
+    Effect,
+    History,
+    Phase,
+    Sender,
+    needs_notice,
+    permits,
+)
 
 REPEATED, MADE_UP = History(has_repeated=True), History(has_repeated=True, has_made_up=True)
 EFFECTS = {

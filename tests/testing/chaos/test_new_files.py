@@ -2,7 +2,7 @@
 
 import pytest
 
-from trinamo.testing.chaos.isolation.files import PATHS_MAX, NewFiles
+from trinamo.testing.chaos_adapter.isolation.files import PATHS_MAX, NewFiles
 
 
 @pytest.mark.parametrize("count", [2, PATHS_MAX + 1])

@@ -2,8 +2,8 @@
 
 import io
 
-from trinamo.testing.chaos.reports.ledger import Ledger, held_in, status_in
-from trinamo.testing.chaos.reports.progress import TICK_S, Progress, Status
+from trinamo.testing.chaos_adapter.reports.ledger import Ledger, held_in, status_in
+from trinamo.testing.chaos_adapter.reports.progress import TICK_S, Progress, Status
 
 
 def test_a_log_gets_an_occasional_line_of_plain_text():

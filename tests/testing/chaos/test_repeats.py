@@ -9,8 +9,8 @@ from unittest.mock import Mock
 import pytest
 
 from trinamo.testing.callers.stacks import ProjectSources
-from trinamo.testing.chaos.calls.arguments import as_json, edited
-from trinamo.testing.chaos.calls.outcomes import result_of, result_of_error
+from trinamo.testing.chaos_adapter.calls.arguments import as_json, edited
+from trinamo.testing.chaos_adapter.calls.outcomes import result_of, result_of_error
 from trinamo.testing.side_effects.objects import Snapshot
 
 

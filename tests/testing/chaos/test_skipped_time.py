@@ -6,7 +6,7 @@ import pytest
 
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
-from trinamo.testing.chaos.timing.skipped_time import SkippedTime
+from trinamo.testing.chaos_adapter.timing.skipped_time import SkippedTime
 
 pytestmark = pytest.mark.slow
 

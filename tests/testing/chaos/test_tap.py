@@ -9,8 +9,8 @@ from trinamo.bugs.chaos.suite import Suite
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.stacks import ProjectSources
-from trinamo.testing.chaos.passes.tap import Tap
-from trinamo.testing.chaos.timing.waiting import WORK_SHARE, Waiting
+from trinamo.testing.chaos_adapter.passes.tap import Tap
+from trinamo.testing.chaos_adapter.timing.waiting import WORK_SHARE, Waiting
 from trinamo.world import SystemClock
 
 

@@ -14,7 +14,7 @@ from testing.chaos.chaos_runs import installed, run
 from testing.fresh_project import write
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.calls.remainders import Remainders
+from trinamo.testing.chaos_adapter.calls.remainders import Remainders
 
 PAGE = {"Items": [{"id": "a"}], "Count": 1, "LastEvaluatedKey": {"id": "a"}}
 

@@ -11,7 +11,7 @@ import click
 
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.sections import SectionedCommand
-from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
+from trinamo.cli.run.chaos_adapter.options import chaos_options, read_chaos_options
 from trinamo.cli.run.package_json import report_unreadable, with_flags, with_nodes, with_templates
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import DEV_SECTIONS, dev_options

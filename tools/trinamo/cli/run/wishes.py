@@ -10,7 +10,7 @@ import click
 from trinamo.base.text import decode_text
 from trinamo.bugs.findings.baseline import Baseline
 from trinamo.bugs.findings.testcode import TestCode
-from trinamo.cli.run.chaos.options import CHAOS_RUNS
+from trinamo.cli.run.chaos_adapter.options import CHAOS_RUNS
 
 
 @attrs.frozen(kw_only=True)

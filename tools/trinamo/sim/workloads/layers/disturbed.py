@@ -19,8 +19,8 @@ from trinamo.base import NodeId
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
-from trinamo.server.layers.chaos.at_random import RandomChaos
-from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.server.layers.behaviors.at_random import RandomChaos
+from trinamo.server.layers.behaviors.recent_writes import LAG_S
 from trinamo.sim.checks.errors import CONFLICT
 from trinamo.sim.workloads.requests import Done, Perform, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare

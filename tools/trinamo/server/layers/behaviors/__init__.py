@@ -1,0 +1,10 @@
+"""Chaos: shows clients what DynamoDB may do but rarely does (docs/bugs/chaos.md).
+
+It only reads and changes the JSON of requests and answers, so it works in front of any engine.
+
+    chaos        performs a request with a given behaviour, by `pages`, `batches` and `stale_reads`
+    at_random    the layer of `trinamo dev --chaos`. pytest chooses in another way (`trinamo.testing.chaos_adapter`)
+    routes       the control requests of adapters, which `trinamo.server.repeats` handles
+
+Of its sibling packages it may import none.
+"""
