@@ -6,7 +6,7 @@ import pytest
 from rich.console import Console
 
 from figures.tables import BENCHMARKS
-from trinamo.bench.benchmarks import backfill
+from trinamo.selfcheck.bench.benchmarks import backfill
 
 
 @pytest.mark.slow

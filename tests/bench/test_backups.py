@@ -5,7 +5,7 @@ import json
 import pytest
 from rich.console import Console
 
-from trinamo.bench.benchmarks import backups, large
+from trinamo.selfcheck.bench.benchmarks import backups, large
 
 
 @pytest.mark.slow

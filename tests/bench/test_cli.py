@@ -10,12 +10,12 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from bench.changes import soak_unless_changed
-from trinamo.bench import report
-from trinamo.bench.benchmarks import memory, project, stages, suites
-from trinamo.bench.cli import bench
-from trinamo.bench.harness.selection import SystemSelection
-from trinamo.bench.harness.systems import TRINAMO
 from trinamo.cli.common.control import control_request
+from trinamo.selfcheck.bench import report
+from trinamo.selfcheck.bench.benchmarks import memory, project, stages, suites
+from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness.selection import SystemSelection
+from trinamo.selfcheck.bench.harness.systems import TRINAMO
 
 pytestmark = pytest.mark.slow
 
@@ -216,7 +216,7 @@ def test_numbers_of_replicas_are_compared() -> None:
 @pytest.mark.usefixtures("without_wrk")
 @soak_unless_changed
 def test_node_processes_are_measured_one_by_one(monkeypatch):
-    monkeypatch.setattr("trinamo.bench.benchmarks.nodes.PROCESSES", (3,))
+    monkeypatch.setattr("trinamo.selfcheck.bench.benchmarks.nodes.PROCESSES", (3,))
     result = CliRunner().invoke(
         bench, ["scaling", "nodes", "--operations", "get-flat", "--rounds", "1", "--seconds", "0.5"]
     )
@@ -251,7 +251,7 @@ def test_a_plot_that_cannot_be_written_is_refused_before_the_measurement(file: s
 
 @soak_unless_changed
 def test_sandboxes_measures_a_file_and_both_resets(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("trinamo.bench.benchmarks.sandboxes.ITEMS", 2)
+    monkeypatch.setattr("trinamo.selfcheck.bench.benchmarks.sandboxes.ITEMS", 2)
     result = CliRunner().invoke(bench, ["sandboxes", "--others", "2", "--rounds", "1", "--json"])
     rows = json.loads(result.stdout)[TRINAMO]
     assert list(rows) == ["file of 5 tests on 3 tables", "reset alone", "reset beside 2 sandboxes"]

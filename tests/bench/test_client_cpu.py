@@ -8,9 +8,9 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 
-from trinamo.bench.benchmarks import client_cpu
-from trinamo.bench.cli import bench
-from trinamo.bench.harness.client_worker import STEPS
+from trinamo.selfcheck.bench.benchmarks import client_cpu
+from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness.client_worker import STEPS
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -5,8 +5,8 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from trinamo.bench.benchmarks import feed as feed_benchmark
-from trinamo.bench.cli import bench
+from trinamo.selfcheck.bench.benchmarks import feed as feed_benchmark
+from trinamo.selfcheck.bench.cli import bench
 
 SHORT = ["feed", "--items", "200", "--connections", "2", "--seconds", "0.2", "--rounds", "1"]
 

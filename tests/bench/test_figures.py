@@ -10,7 +10,7 @@ import pytest
 from bench.changes import soak_unless_figures_changed
 from figures import run
 from figures.tables import BENCHMARKS, HEADLINES, Benchmark
-from trinamo.bench.cli import bench
+from trinamo.selfcheck.bench.cli import bench
 
 
 def test_each_benchmark_has_one_block_that_shows_its_command():

@@ -8,8 +8,8 @@ from contextlib import closing
 import pytest
 
 from bench.scripted_server import GOOD, send, server
-from trinamo.bench.harness import payload
-from trinamo.bench.harness.generator import Answerless, Connections, Load, generate, percentile_ms
+from trinamo.selfcheck.bench.harness import payload
+from trinamo.selfcheck.bench.harness.generator import Answerless, Connections, Load, generate, percentile_ms
 
 
 def fill(port: int, operation: str = "put", connections: int = 3) -> Load:

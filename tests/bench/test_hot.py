@@ -9,11 +9,11 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 
-from trinamo.bench.benchmarks import hot
-from trinamo.bench.cli import bench
-from trinamo.bench.harness import readings
-from trinamo.bench.harness.generator import Sample
-from trinamo.bench.harness.rounds import Measurement
+from trinamo.selfcheck.bench.benchmarks import hot
+from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness import readings
+from trinamo.selfcheck.bench.harness.generator import Sample
+from trinamo.selfcheck.bench.harness.rounds import Measurement
 
 
 def period(before: int, after: int, error: str = "") -> hot.Period:

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from trinamo.bench.harness import rounds
-from trinamo.bench.harness.rounds import used_until_idle
-from trinamo.bench.harness.systems import System
+from trinamo.selfcheck.bench.harness import rounds
+from trinamo.selfcheck.bench.harness.rounds import used_until_idle
+from trinamo.selfcheck.bench.harness.systems import System
 
 TICK = 0.01001  # so that two ticks never round to less than 0.02 s
 

@@ -4,11 +4,11 @@ import pytest
 import trio
 from click.testing import CliRunner
 
-from trinamo.bench.benchmarks import instructions
-from trinamo.bench.cli import bench
-from trinamo.bench.harness import payload
-from trinamo.bench.harness.counted_server import SteppedClock, perform
 from trinamo.cluster import TransactionCoordinator
+from trinamo.selfcheck.bench.benchmarks import instructions
+from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness import payload
+from trinamo.selfcheck.bench.harness.counted_server import SteppedClock, perform
 
 
 @pytest.mark.slow

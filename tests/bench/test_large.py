@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from trinamo.bench.benchmarks import large
-from trinamo.bench.harness.systems import BenchmarkFailed
+from trinamo.selfcheck.bench.benchmarks import large
+from trinamo.selfcheck.bench.harness.systems import BenchmarkFailed
 
 SHORT = large.Plan(connections=2, seconds=0.02, rounds=1, warm=True)
 

@@ -6,9 +6,9 @@ import attrs
 import pytest
 from rich.console import Console
 
-from trinamo.bench import plots, report
-from trinamo.bench.benchmarks.latency import Curve
-from trinamo.bench.harness.rounds import Row
+from trinamo.selfcheck.bench import plots, report
+from trinamo.selfcheck.bench.benchmarks.latency import Curve
+from trinamo.selfcheck.bench.harness.rounds import Row
 
 CLOSED = Row("trinamo", "trade", 64, 1000.0, 1.0, 2.0, 0, "", 100.0, 10.0, None)
 

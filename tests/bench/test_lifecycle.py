@@ -5,9 +5,9 @@ import re
 import pytest
 
 from bench.test_report import shown
-from trinamo.bench.harness import lifecycle, payload, rounds, systems
-from trinamo.bench.harness.rounds import Plan, Workload
-from trinamo.bench.report import Report
+from trinamo.selfcheck.bench.harness import lifecycle, payload, rounds, systems
+from trinamo.selfcheck.bench.harness.rounds import Plan, Workload
+from trinamo.selfcheck.bench.report import Report
 
 
 @pytest.mark.slow

@@ -12,10 +12,10 @@ from click.testing import CliRunner
 
 from bench.changes import soak_unless_changed
 from figures.tables import BENCHMARKS
-from trinamo.bench.cli import bench
-from trinamo.bench.harness import payload
-from trinamo.bench.harness.bare_server import BareServer
 from trinamo.lsm import rocks
+from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness import payload
+from trinamo.selfcheck.bench.harness.bare_server import BareServer
 from trinamo.world.storage import DATA
 
 pytestmark = [
@@ -71,7 +71,7 @@ def test_each_round_has_its_share_of_the_limit():
 @soak_unless_changed
 def test_a_missing_requirement_is_named_in_one_line(removal, missing):
     # Trio is imported first, because it needs epoll on Linux.
-    program = f"import sys, trio; {removal}; from trinamo.bench.cli import bench; bench({SHORT})"
+    program = f"import sys, trio; {removal}; from trinamo.selfcheck.bench.cli import bench; bench({SHORT})"
     ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
     [line] = ended.stderr.strip().splitlines()
     assert (ended.returncode, "the bare server needs" in line, missing in line) == (1, True, True)

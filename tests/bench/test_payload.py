@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from trinamo.bench.harness import payload
+from trinamo.selfcheck.bench.harness import payload
 
 
 def bodies(operation: str, *sizes: int) -> Iterator[dict[str, Any]]:

@@ -6,10 +6,10 @@ import json
 import attrs
 from rich.console import Console
 
-from trinamo.bench import report
-from trinamo.bench.harness.lifecycle import Lifecycle
-from trinamo.bench.harness.rounds import Row
-from trinamo.bench.report import Report
+from trinamo.selfcheck.bench import report
+from trinamo.selfcheck.bench.harness.lifecycle import Lifecycle
+from trinamo.selfcheck.bench.harness.rounds import Row
+from trinamo.selfcheck.bench.report import Report
 
 ROW = Row("trinamo", "put-indexed", 64, 15432.1, 1.234, 5.678, 0, "", 61.2, 24.1, 1.204)
 LIFECYCLE = Lifecycle(0.412, 0.498, 30, 1.25)

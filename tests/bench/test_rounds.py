@@ -8,11 +8,11 @@ import time
 import pytest
 
 from bench.scripted_server import GOOD, send, server
-from trinamo.bench.harness import rounds, systems
-from trinamo.bench.harness.generator import Sample
-from trinamo.bench.harness.lifecycle import processor_seconds
-from trinamo.bench.harness.rounds import Measurement, Plan, Row, Workload
-from trinamo.bench.harness.systems import TRINAMO, System
+from trinamo.selfcheck.bench.harness import rounds, systems
+from trinamo.selfcheck.bench.harness.generator import Sample
+from trinamo.selfcheck.bench.harness.lifecycle import processor_seconds
+from trinamo.selfcheck.bench.harness.rounds import Measurement, Plan, Row, Workload
+from trinamo.selfcheck.bench.harness.systems import TRINAMO, System
 
 
 def taken(rate: int, errors: int = 0, error: str = "", server_us: float = 100, us: float = 10) -> Measurement:

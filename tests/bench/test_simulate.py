@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from trinamo.bench.cli import bench
+from trinamo.selfcheck.bench.cli import bench
 
 
 @pytest.mark.slow

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.bench import report
-from trinamo.bench.benchmarks.stages import STAGES, Recording
+from trinamo.selfcheck.bench import report
+from trinamo.selfcheck.bench.benchmarks.stages import STAGES, Recording
 
 SAMPLES = [
     "0.004 trinamo.model.values.sizes trinamo.partition.evaluation.writes trinamo.partition.replica.replica trio._core._run",

@@ -8,9 +8,9 @@ from rich.console import Console
 
 from bench.changes import soak_unless_changed
 from figures.tables import BENCHMARKS
-from trinamo.bench import report
-from trinamo.bench.benchmarks import seeded, suites
-from trinamo.bench.cli import bench
+from trinamo.selfcheck.bench import report
+from trinamo.selfcheck.bench.benchmarks import seeded, suites
+from trinamo.selfcheck.bench.cli import bench
 
 SUITE_THAT_CHECKS_PLUGINS = """
 def test_plugins(pytestconfig):

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from bench.scripted_server import GOOD, send, server
-from trinamo.bench.harness import payload, wrk
-from trinamo.bench.harness.generator import Load
+from trinamo.selfcheck.bench.harness import payload, wrk
+from trinamo.selfcheck.bench.harness.generator import Load
 
 pytestmark = pytest.mark.skipif(not wrk.is_installed(), reason="wrk is not installed")
 

@@ -93,7 +93,7 @@ def test_dev_imports_no_unnecessary_modules() -> None:
     unnecessary = {
         "structlog",
         "rich",
-        "trinamo.bench",
+        "trinamo.selfcheck.bench",
         "trinamo.gateway.http",
         "trinamo.gateway.operations",
         "rocksdict",

@@ -591,7 +591,7 @@ print(*sorted(sys.modules))
         "structlog",
         "trinamo.gateway",
         "trinamo.model.values.items",
-        "trinamo.bench",
+        "trinamo.selfcheck.bench",
     } & set(shown)
 
 

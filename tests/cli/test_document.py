@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.sim.workloads.registry import WORKLOADS
+from trinamo.selfcheck.simulator.workloads.registry import WORKLOADS
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 BLOCK = re.compile(

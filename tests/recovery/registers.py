@@ -5,8 +5,8 @@ from typing import Any
 
 import attrs
 
-from trinamo.sim.checks.checker import violations
-from trinamo.sim.checks.history import Kind, OperationHistory
+from trinamo.selfcheck.simulator.checks.checker import violations
+from trinamo.selfcheck.simulator.checks.history import Kind, OperationHistory
 
 OPERATIONS_PER_KEY = 1_000  # then all clients continue with the next key, which keeps each search small
 PUT_EVERY = 3

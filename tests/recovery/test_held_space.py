@@ -6,7 +6,7 @@ import trio
 from dynamodb.support.backing_up import database
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.errors import ApiError
-from trinamo.sim.workloads.workload import declare
+from trinamo.selfcheck.simulator.workloads.workload import declare
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from trinamo.base import StorageError
 from trinamo.cli.serve.settings import read_config
 from trinamo.lsm import DirectoryStorage
 from trinamo.lsm.store_files import engine_of
+from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.server.init.project_file import Load, ProjectFile
-from trinamo.sim.workloads.workload import declare
 from trinamo.world import Durability, Family
 
 

@@ -8,7 +8,7 @@ import pytest
 import trio
 
 from dynamodb.support.server import Server, serving
-from trinamo.sim.live import LIVE, play
+from trinamo.selfcheck.simulator.live import LIVE, play
 
 SECONDS = 1.5
 LONG_SECONDS = 15.0

@@ -11,9 +11,9 @@ from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.lsm import MemoryStorage
 from trinamo.model.requests.operations import service_of
 from trinamo.partition.replica.bounds import PROCESS_BOUNDS
+from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.server.nodes.delegation import answer_in_first_process
 from trinamo.server.rpc import Processes
-from trinamo.sim.workloads.workload import declare
 from trinamo.world import MemoryHub, World
 
 pytestmark = pytest.mark.slow

@@ -33,8 +33,8 @@ from trinamo.partition.messages.requests import (
     WriteResults,
 )
 from trinamo.partition.state.stored import item_of
-from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
+from trinamo.sim.member import Member
 from trinamo.sim.world.machine import Machine
 from trinamo.world import Crashed, World
 
@@ -57,7 +57,7 @@ class NodeRun:
 
 
 class SimulatedGroup:
-    """A `trinamo.sim.run.SystemUnderTest` of one partition."""
+    """A `trinamo.selfcheck.simulator.run.SystemUnderTest` of one partition."""
 
     def __init__(self, machines: Sequence[Machine], knobs: Knobs = Knobs()) -> None:
         self._machines = {machine.node: machine for machine in machines}

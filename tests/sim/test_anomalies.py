@@ -4,7 +4,14 @@ import random
 
 import pytest
 
-from trinamo.sim.checks.anomalies import Append, Read, Step, Transaction, TransactionOutcome, anomalies
+from trinamo.selfcheck.simulator.checks.anomalies import (
+    Append,
+    Read,
+    Step,
+    Transaction,
+    TransactionOutcome,
+    anomalies,
+)
 
 
 class Script:

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from trinamo.sim.checks.checker import check_key, violations
-from trinamo.sim.checks.history import Kind, Operation, OperationHistory
+from trinamo.selfcheck.simulator.checks.checker import check_key, violations
+from trinamo.selfcheck.simulator.checks.history import Kind, Operation, OperationHistory
 
 
 class Script:

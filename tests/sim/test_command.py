@@ -9,10 +9,10 @@ import pytest
 from click.testing import CliRunner, Result
 
 from sim.planted import PLANTED
-from trinamo.sim.batch import differing_event, run_many, run_one
-from trinamo.sim.command import sim
-from trinamo.sim.mix import has_one_node
-from trinamo.sim.run import RunSettings
+from trinamo.selfcheck.simulator.batch import differing_event, run_many, run_one
+from trinamo.selfcheck.simulator.command import sim
+from trinamo.selfcheck.simulator.mix import has_one_node
+from trinamo.selfcheck.simulator.run import RunSettings
 from trinamo.sim.world.network import Hub
 
 BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload; the tests use cheap seeds
@@ -45,7 +45,10 @@ def test_a_seed_that_fails_says_how_to_run_it_again(tmp_path: Path) -> None:
     lines = result.output.splitlines()
     assert lines[0].startswith("seed 2 FAILED: trace ")
     assert "and its index {" in lines[1]
-    assert lines[-2] == "reproduce: python -m trinamo.sim --seed 2 --workload index --minutes 0.02"
+    assert (
+        lines[-2]
+        == "reproduce: python -m trinamo.selfcheck.simulator --seed 2 --workload index --minutes 0.02"
+    )
     assert lines[-1] == f"trace: {tmp_path}/trinamo-seed-2-index.txt"
     story = (tmp_path / "trinamo-seed-2-index.txt").read_text()
     assert "PutItem" in story
@@ -127,7 +130,9 @@ def test_a_failure_shrinks() -> None:
     """The requests before and after the faults suffice to find this bug, so all clients can be left out."""
     with PLANTED[BUG].planted():
         result = run("--seed", "2", "--workload", "index", "--shrink")
-        again = re.findall(r"reproduce: python -m trinamo.sim (.*)", result.output)[-1].split()
+        again = re.findall(r"reproduce: python -m trinamo.selfcheck.simulator (.*)", result.output)[
+            -1
+        ].split()
         repeated = CliRunner().invoke(sim, again)
     assert result.exit_code == repeated.exit_code == 1
     assert again[again.index("--mute") + 1] == "0,1,2,3,4,5"

@@ -10,8 +10,8 @@ import trio
 from trio.testing import MockClock
 
 from sim.group import SimulatedGroup
+from trinamo.selfcheck.simulator.run import RunSettings, run_seed
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.deterministic import run_deterministically
 
 

@@ -7,13 +7,13 @@ import pytest
 import structlog
 
 from trinamo.model.requests.errors import ApiError, internal_server_error, service_unavailable, throttled
-from trinamo.sim.checks.anomalies import Append, Transaction, TransactionOutcome, anomalies
-from trinamo.sim.checks.errors import NOT_FOUND, is_allowed
+from trinamo.selfcheck.simulator.checks.anomalies import Append, Transaction, TransactionOutcome, anomalies
+from trinamo.selfcheck.simulator.checks.errors import NOT_FOUND, is_allowed
+from trinamo.selfcheck.simulator.run import RunSettings, run_seed
+from trinamo.selfcheck.simulator.workloads.items.register import Register
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.names import REGION
-from trinamo.sim.run import RunSettings, run_seed
-from trinamo.sim.workloads.items.register import Register
 
 CONDITION_FAILED = ApiError("ConditionalCheckFailedException", "")
 
@@ -117,7 +117,7 @@ def test_misbehavior_is_not_excused(workload, operation, misbehave, when, failur
 
 @pytest.mark.slow
 def test_an_update_of_unknown_outcome_excuses_no_early_expiry(monkeypatch):
-    monkeypatch.setattr("trinamo.sim.workloads.items.ttl.SOON_MEAN_S", 1000.0)
+    monkeypatch.setattr("trinamo.selfcheck.simulator.workloads.items.ttl.SOON_MEAN_S", 1000.0)
     assert "was missing" in failures("ttl", "UpdateItem", deletes_instead)
 
 

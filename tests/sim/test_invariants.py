@@ -18,10 +18,11 @@ from trinamo.partition.state.settings import FeedConsumer, Settings, encode_sett
 from trinamo.partition.state.settings_commands import ChangeSettings
 from trinamo.raft import HardState, RaftCore
 from trinamo.raft.messages import AppendAck, VoteReply
-from trinamo.sim.checks.invariants import Committed, InvariantChecker, Member
-from trinamo.sim.checks.partition_invariants import PartitionInvariants
+from trinamo.selfcheck.simulator.checks.invariants import Committed, InvariantChecker
+from trinamo.selfcheck.simulator.checks.partition_invariants import PartitionInvariants
+from trinamo.selfcheck.simulator.run import RunSettings, run_seed
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import RunSettings, run_seed
+from trinamo.sim.member import Member
 from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.sim.world.machine import Machine
 from trinamo.sim.world.network import Hub

@@ -2,11 +2,11 @@
 
 import pytest
 
-from trinamo.sim.checks.rare_states import RARE_STATES
+from trinamo.selfcheck.simulator.checks.rare_states import RARE_STATES
+from trinamo.selfcheck.simulator.mix import draw_workloads
+from trinamo.selfcheck.simulator.run import WHOLE_S, RunSettings, run_seed
+from trinamo.selfcheck.simulator.workloads.registry import WORKLOADS
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.mix import draw_workloads
-from trinamo.sim.run import WHOLE_S, RunSettings, run_seed
-from trinamo.sim.workloads.registry import WORKLOADS
 
 SEEDS = 100
 RICH = (12, 9)

@@ -14,11 +14,16 @@ import pytest
 
 from sim.group import SimulatedGroup
 from sim.planted.splits import STALE_ADMISSION
+from trinamo.selfcheck.simulator.faults.cluster import (
+    FOREIGN_STORE,
+    RESTART_IN_MOVE,
+    SMALL_DISK,
+    STOPPED_IN_MOVE,
+)
+from trinamo.selfcheck.simulator.faults.machines import JOINS_AND_LEAVES
+from trinamo.selfcheck.simulator.run import Build, RunSettings, run_seed
+from trinamo.selfcheck.simulator.workloads.registry import WORKLOADS
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.faults.cluster import FOREIGN_STORE, RESTART_IN_MOVE, SMALL_DISK, STOPPED_IN_MOVE
-from trinamo.sim.faults.machines import JOINS_AND_LEAVES
-from trinamo.sim.run import Build, RunSettings, run_seed
-from trinamo.sim.workloads.registry import WORKLOADS
 
 ROOT = Path(__file__).resolve().parents[2]
 SEEDS = 1  # for each workload
@@ -143,7 +148,7 @@ def test_seeds_that_found_a_bug_pass(build: Build, settings: RunSettings) -> Non
 
 def printed(seed: int, hash_seed: str) -> str:
     """Return what `trinamo sim` prints in a process of its own."""
-    command = [sys.executable, "-m", "trinamo.sim", "--seed", str(seed), "--minutes", "0.1"]
+    command = [sys.executable, "-m", "trinamo.selfcheck.simulator", "--seed", str(seed), "--minutes", "0.1"]
     environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
     done = subprocess.run(
         command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=60, check=True

@@ -10,9 +10,9 @@ import trio
 from trinamo.base import NodeId
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.workloads.workload import declare
 from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.sim.world.failpoints import FailpointPlan
 from trinamo.sim.world.machine import Machine

@@ -4,7 +4,7 @@ import attrs
 import pytest
 import trio
 
-from trinamo.sim import run
+from trinamo.selfcheck.simulator import run
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.supervisor.splits.split_by_size import SplitBySize
 from trinamo.supervisor.splits.splitting import SplitWorker

@@ -6,7 +6,7 @@ from lsm.nodes import create
 from trinamo.lsm import AppliedState, Store
 from trinamo.lsm.layout import applied_key
 from trinamo.raft.storage import load
-from trinamo.sim.checks.stored_log import StoredLog
+from trinamo.selfcheck.simulator.checks.stored_log import StoredLog
 from trinamo.sim.world.machine import SimulatedDisk
 from trinamo.sim.world.processor import Processor
 from trinamo.world import Durability, Family

@@ -8,9 +8,9 @@ import pytest
 import trio
 
 from sim.group import SimulatedGroup
+from trinamo.selfcheck.simulator.run import RunSettings, run_seed
+from trinamo.selfcheck.simulator.watchdog import Watchdog
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import RunSettings, run_seed
-from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.world.deterministic import run_deterministically
 from trinamo.supervisor.splits.split_by_size import SplitBySize
 
@@ -81,7 +81,7 @@ def test_a_block_that_ends_in_time_has_no_failure() -> None:
 
 @pytest.mark.slow
 def test_the_time_of_the_faults_does_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("trinamo.sim.run.HANG_S", 20.0)
+    monkeypatch.setattr("trinamo.selfcheck.simulator.run.HANG_S", 20.0)
     settings = RunSettings(0, chaos_s=25.0, clients=1, faults=("heal",), workload="register")
     assert run_seed(settings, SimulatedGroup).failures == ()
 

@@ -5,8 +5,8 @@ import pytest
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
 from trinamo.partition.reads.reads import Reads
+from trinamo.selfcheck.simulator.run import RunSettings, run_seed
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.failpoints import FailpointPlan
 
 
@@ -17,7 +17,7 @@ def test_a_third_of_the_seeds_have_small_pages():
 
 @pytest.mark.slow
 def test_puts_share_messages_and_the_feed_is_read_in_pages(monkeypatch):
-    monkeypatch.setattr("trinamo.sim.run.WAVES_RATE", 1)
+    monkeypatch.setattr("trinamo.selfcheck.simulator.run.WAVES_RATE", 1)
     monkeypatch.setattr("trinamo.sim.world.failpoints.SMALL_PAGES_RATE", 1)
     monkeypatch.setattr("trinamo.sim.world.failpoints.PAGE_SIZES", (1,))
     evaluate, read, writes, ends = EVALUATORS[Write], Reads.feed, [], []

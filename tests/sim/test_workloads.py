@@ -11,11 +11,11 @@ import orjson
 import pytest
 
 from trinamo.base import NodeId
+from trinamo.selfcheck.simulator.run import Report, RunSettings, run_seed
+from trinamo.selfcheck.simulator.workloads.registry import WORKLOADS
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.names import REGION
-from trinamo.sim.run import Report, RunSettings, run_seed
-from trinamo.sim.workloads.registry import WORKLOADS
 from trinamo.sim.world.machine import Machine
 
 Answer = dict[str, Any]

@@ -7,7 +7,7 @@ import pytest
 import trio
 
 import trinamo.testing
-from trinamo.sim.workloads.workload import declare
+from trinamo.selfcheck.simulator.workloads.workload import declare
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from typing import Any, Final
 import click
 
 from figures.tables import BENCHMARKS, HEADLINES, Benchmark, is_unsupported
-from trinamo.bench.harness.systems import python_build
+from trinamo.selfcheck.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
 PAGES: Final = (ROOT / "docs/reference/performance.md", ROOT / "README.md")

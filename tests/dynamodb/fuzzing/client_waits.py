@@ -13,7 +13,7 @@ from http.client import HTTPResponse
 
 from dynamodb.fuzzing.fuzz_costs import LARGE_ITEMS, TABLE
 from dynamodb.fuzzing.loop_delays import FOUND, NUMBERS, update
-from trinamo.bench.harness import payload, systems
+from trinamo.selfcheck.bench.harness import payload, systems
 
 WAIT_MAX_MS = 50
 SETTLING_S = 0.3  # followers apply after the answer

@@ -2,8 +2,8 @@
 
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, whole_cluster
+from trinamo.selfcheck.simulator.faults.cluster import FOREIGN_STORE
 from trinamo.server.nodes.identity import names_differ
-from trinamo.sim.faults.cluster import FOREIGN_STORE
 from trinamo.world.shared_disk import SharedDisk
 
 BUGS = (

@@ -16,11 +16,11 @@ from trio.testing import MockClock
 from sim.group import SimulatedGroup
 from sim.planted.bug import CRASH, DoesNotFit
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.selfcheck.simulator.checks.invariants import InvariantChecker
+from trinamo.selfcheck.simulator.run import Build, RunSettings, run_seed
+from trinamo.selfcheck.simulator.workloads.registry import WORKLOADS
 from trinamo.server.service import cluster
-from trinamo.sim.checks.invariants import InvariantChecker
 from trinamo.sim.cluster import SimulatedCluster
-from trinamo.sim.run import Build, RunSettings, run_seed
-from trinamo.sim.workloads.registry import WORKLOADS
 
 SEEDS = 12
 """Most seeds find a bug, and the search ends at the first that does. If each has a chance of 2/3, all miss in 2 of a million cases."""

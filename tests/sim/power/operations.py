@@ -7,8 +7,8 @@ import trio
 
 from sim.power.shop import EU, US, Shop, index
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.sim.names import BUCKET
-from trinamo.sim.workloads.workload import declare
 
 SHORT_LOGS = Bounds(log_entries_max=8, log_entries_kept=2)
 

@@ -10,12 +10,12 @@ import orjson
 import trio
 
 from trinamo.model.requests.errors import ApiError
+from trinamo.selfcheck.simulator.checks.quiescence import locked, unfinished
+from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.server.config import Config
-from trinamo.sim.checks.quiescence import locked, unfinished
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.names import BUCKET
-from trinamo.sim.workloads.workload import declare
 from trinamo.sim.world.failpoints import FailpointPlan
 from trinamo.sim.world.machine import Machine, SimulatedDisk
 from trinamo.sim.world.network import Hub

@@ -1,5 +1,6 @@
-"""The simulator: runs whole clusters in virtual time, with faults of machines, networks and disks that follow from a seed, and
-checks every answer (docs/design/simulation.md). Begin with `run.py`.
+"""A simulated cluster: real nodes in a World whose clocks, disks, network and random numbers follow from a seed.
 
-It may import every package but `testing`, `cli` and `bench`.
+Users' tests run on it with `simulate`, and our own workloads with `trinamo sim`.
+
+It may import every package but `testing`, `cli`, `simulator` and `bench`.
 """
