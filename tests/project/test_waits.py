@@ -7,7 +7,8 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = ("runtime", "actors", "client", "tools/trinamo")
-SIMULATOR = "sim/"  # it limits how long faults and clients last, and judges the outcome separately
+# They limit how long faults and clients last, and judge the outcome separately.
+SIMULATOR = ("sim/", "selfcheck/simulator/")
 
 # Functions that return whether they completed, and scopes that tell it by `cancelled_caught`.
 FUNCTIONS = {"move_on_at", "wait_quietly", "wait_settled"}

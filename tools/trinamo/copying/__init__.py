@@ -5,5 +5,5 @@ It uses only the client's `Caller`, whose environment has the time and randomnes
 A batch has at most 1 MB of JSON, which fits nginx's default limit. A larger item is sent alone. The progress is recorded after every
 25 items. Requests for settings such as TTL get five attempts.
 
-It may import every package but `sim`, `testing`, `cli` and `bench`.
+It may import every package but `sim`, `testing`, `cli`, `simulator` and `bench`.
 """

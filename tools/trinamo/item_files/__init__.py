@@ -2,5 +2,5 @@
 
 Readers take binary streams and need memory for one item at a time. Commands and tests read their seeds here.
 
-It may import every package but `copying`, `sim`, `testing`, `cli` and `bench`.
+It may import every package but `copying`, `sim`, `testing`, `cli`, `simulator` and `bench`.
 """

@@ -30,12 +30,12 @@ The files in this folder are the public modules. The packages below it are priva
    these are *control requests*, those of the server's API under `/_trinamo/`.
 5. The test is a *block*: its writes end with it. A *reset* before the next test restores the tables, and ends faults and triggers.
 
-`chaos` repeats a test's calls under faults, and `simulation` runs concurrent callers in virtual time. `functions` runs the templates' stream functions.
-`callers` finds the lines
+`chaos_adapter` repeats a test's calls under faults, and `simulation` runs concurrent callers in virtual time.
+`functions` runs the templates' stream functions. `callers` finds the lines
 that sent a request, and `side_effects` finds what else the code has touched. `moto` serves suites that were written for moto,
 and `patches` has our changes to other libraries.
 
-It may import every package but `cli` and `bench`.
+It may import every package but `cli`, `simulator` and `bench`.
 """
 
 from typing import TYPE_CHECKING

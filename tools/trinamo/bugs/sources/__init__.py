@@ -28,5 +28,5 @@ The project may be in any language, so source is read with patterns and by its i
     secret_values  the secrets of the environment, which no report shows
     report_files   the report as HTML and as SARIF
 
-It may import every package but `repeats`, `templates`, `item_files`, `copying`, `sim`, `testing`, `cli` and `bench`.
+It may import `base`, `findings`, `advice`, `chaos` and `console`.
 """

@@ -26,7 +26,7 @@ The files are:
     totals         usage and IAM actions, added up over resets and sandboxes
     missing_tables the tables that the command lacks
     summary        what is printed and written at the end
-    chaos          executes the command again under disturbances
+    chaos_adapter  executes the command again under disturbances
 
 Of its sibling packages it may import `admin`, `common` and `serve`.
 """

@@ -1,4 +1,4 @@
 """Injects the random faults of a run into machines and into the whole cluster.
 
-Of its sibling packages it may import `checks` and `world`.
+Of its sibling packages it may import `checks`.
 """

@@ -10,5 +10,5 @@ simulator, in tests with a real cluster, and in benchmarks. They do not depend o
     lifetimes  when items existed, to check reads of many items
     registry   all workloads by name; the subpackages contain the workloads, by topic
 
-Of its sibling packages it may import `checks` and `world`.
+Of its sibling packages it may import `checks`.
 """

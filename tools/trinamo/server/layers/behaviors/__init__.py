@@ -1,6 +1,6 @@
-"""Chaos: shows clients what DynamoDB may do but rarely does (docs/bugs/chaos.md).
+"""The behaviors of chaos: they show clients what DynamoDB may do but rarely does (docs/bugs/chaos.md).
 
-It only reads and changes the JSON of requests and answers, so it works in front of any engine.
+They only read and change the JSON of requests and responses, so they work in front of any engine.
 
     chaos        performs a request with a given behaviour, by `pages`, `batches` and `stale_reads`
     at_random    the layer of `trinamo dev --chaos`. pytest chooses in another way (`trinamo.testing.chaos_adapter`)
