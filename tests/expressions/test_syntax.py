@@ -28,7 +28,7 @@ from trinamo.expressions.syntax import (
     Path,
     ProjectionTree,
     Sum,
-    Tree,
+    SyntaxTree,
     UpdateTree,
     Value,
 )
@@ -111,7 +111,7 @@ def test_update_parses_to_tree(text: str, actions: list[Action]) -> None:
         (parse_update, "REMOVE a SET b.c = (:v + d) - :w, e = list_append(:v, e) ADD f :v DELETE g :v"),
     ],
 )
-def test_canonical_text_survives_parsing_and_printing(parse: Callable[[str], Tree], text: str) -> None:
+def test_canonical_text_survives_parsing_and_printing(parse: Callable[[str], SyntaxTree], text: str) -> None:
     assert print_tree(parse(text)) == text
 
 
@@ -121,7 +121,7 @@ def test_keywords_of_conditions_are_names_in_updates_and_vice_versa() -> None:
         parse_update("SET or = :v")
 
 
-SYNTAX_ERRORS: list[tuple[Callable[[str], Tree], str, str, str]] = [
+SYNTAX_ERRORS: list[tuple[Callable[[str], SyntaxTree], str, str, str]] = [
     (parse_update, "INVALID SYNTAX HERE", "INVALID", "INVALID SYNTAX"),
     (parse_projection, "!!!", "!", "!!"),
     (parse_condition, "a-b", "-", "a-b"),
@@ -172,7 +172,7 @@ SYNTAX_ERRORS: list[tuple[Callable[[str], Tree], str, str, str]] = [
 @pytest.mark.slow
 @pytest.mark.parametrize(("parse", "text", "token", "near"), SYNTAX_ERRORS)
 def test_syntax_error_names_the_token_and_its_neighbours(
-    parse: Callable[[str], Tree], text: str, token: str, near: str
+    parse: Callable[[str], SyntaxTree], text: str, token: str, near: str
 ) -> None:
     with pytest.raises(ExpressionError) as caught:
         parse(text)

@@ -12,6 +12,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.base import ReadOnlyTree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.violations import not_one_action
 from trinamo.model.tables.specs import TableAddress, table_address
@@ -19,7 +20,6 @@ from trinamo.model.tables.specs import TableAddress, table_address
 if TYPE_CHECKING:
     from trinamo.partiql import Statement
 
-Tree = Mapping[str, Any]
 
 PARTS_MAX: Final = 100  # of any batch or transaction
 
@@ -42,7 +42,7 @@ class ApiCall(NamedTuple):
     """A request, and the account and Region in which it names tables."""
 
     operation: str
-    parameters: Tree
+    parameters: ReadOnlyTree
     account: str
     region: str
 
@@ -83,7 +83,7 @@ class Access(NamedTuple):
     """One part of a request: an item, a statement, or a whole table."""
 
     action: Action
-    members: Tree
+    members: ReadOnlyTree
     """The JSON of the part: the whole request, an element of a transaction, a PutRequest, or a statement with its parameters.
     For a key of BatchGetItem it is the JSON of its table, with the projection and ConsistentRead."""
     table: TableAddress | None = None
@@ -93,7 +93,7 @@ class Access(NamedTuple):
     suffix: str = ""
     """What follows the table in the ARN of a stream, a backup or a job, such as `/stream/LABEL`."""
     index: str | None = None  # type: ignore[assignment]  # it hides a method of tuple
-    attributes: Tree | None = None
+    attributes: ReadOnlyTree | None = None
     """The item of a put, or the key. None for a statement (see `trinamo.access.statements`)."""
     position: int = 0
     """Its place among the parts of the same table in BatchGetItem and BatchWriteItem, and otherwise among all parts."""
@@ -177,11 +177,11 @@ def _invalid(member: str) -> ApiError:
     return validation(f"{member} is missing or invalid")
 
 
-def _object(value: Any) -> Tree:
+def _object(value: Any) -> ReadOnlyTree:
     return value if isinstance(value, dict) else {}
 
 
-def _attributes(action: Action, members: Tree) -> Tree | None:
+def _attributes(action: Action, members: ReadOnlyTree) -> ReadOnlyTree | None:
     found = members.get("Item" if action is Action.PUT else "Key")
     return found if isinstance(found, dict) else None
 
@@ -231,7 +231,7 @@ def _of_batch_write(call: ApiCall) -> Iterator[Access]:
                 yield _in_table(table, Action.DELETE, _object(delete), _object(delete).get("Key"), position)
 
 
-def _in_table(table: Access, action: Action, members: Tree, item: Any, position: int) -> Access:
+def _in_table(table: Access, action: Action, members: ReadOnlyTree, item: Any, position: int) -> Access:
     """Return one part of a batch. The request log reads every batch, so this avoids the slow `_replace`."""
     attributes = item if isinstance(item, dict) else None
     return Access(

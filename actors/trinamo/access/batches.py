@@ -3,7 +3,7 @@
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
-Tree = dict[str, Any]
+from trinamo.base import Tree
 
 
 def split_batch(parameters: Tree, is_held: Callable[[str, int], bool]) -> tuple[Tree, Tree]:

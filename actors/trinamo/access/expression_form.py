@@ -12,8 +12,9 @@ A SELECT keeps its `statement`, because it may list several keys, and so has oth
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any, Final
 
-from trinamo.access.accesses import Access, Action, Tree
+from trinamo.access.accesses import Access, Action
 from trinamo.access.schemas import TableSchema
+from trinamo.base import ReadOnlyTree
 from trinamo.expressions import CheckedExpression, syntax
 from trinamo.expressions.legacy_conditions import condition_tree, expected_tests, filter_tests
 from trinamo.expressions.legacy_updates import update_tree
@@ -81,7 +82,7 @@ def _of_legacy_members(part: Access) -> Access:
     return part._replace(members=members | _placeholders(found.names, values.tree), original=part)
 
 
-def _tree(member: str, given: Any, found: Placeholders, *, any_of: bool) -> syntax.Tree:
+def _tree(member: str, given: Any, found: Placeholders, *, any_of: bool) -> syntax.SyntaxTree:
     match member:
         case "AttributeUpdates":
             return update_tree(given, found)
@@ -135,7 +136,7 @@ def _of_select(plan: "SelectPlan", key: set[str]) -> dict[str, CheckedExpression
     return found
 
 
-def _has_other(term: syntax.Node, names: Tree, key: set[str]) -> bool:
+def _has_other(term: syntax.Node, names: ReadOnlyTree, key: set[str]) -> bool:
     paths = (each for each in syntax.nodes(term) if isinstance(each, syntax.Path))
     return any(names[str(each.elements[0])] not in key for each in paths)
 
@@ -147,6 +148,6 @@ def _members(expressions: dict[str, CheckedExpression | None]) -> dict[str, Any]
     return {member: each.text for member, each in given.items()} | _placeholders(names, values)
 
 
-def _placeholders(names: Tree, values: Tree) -> dict[str, Any]:
+def _placeholders(names: ReadOnlyTree, values: ReadOnlyTree) -> dict[str, Any]:
     members = {"ExpressionAttributeNames": names, "ExpressionAttributeValues": values}
     return {member: each for member, each in members.items() if each}

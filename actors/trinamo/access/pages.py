@@ -7,9 +7,10 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from trinamo.access.accesses import Access, Tree
+from trinamo.access.accesses import Access
 from trinamo.access.schemas import TableSchema
 from trinamo.access.statements import attributes_of
+from trinamo.base import ReadOnlyTree
 from trinamo.expressions.parser import parse_condition_text
 from trinamo.expressions.syntax import And, Comparison, ConditionTree, Path, Value
 
@@ -20,32 +21,32 @@ _PLACEHOLDER: Final = re.compile(r"[#:]\w+")
 _SKIPPED_MAX: Final = 16  # items that a statement reads but does not return or count
 
 
-def has_cursor(response: Tree) -> bool:
+def has_cursor(response: ReadOnlyTree) -> bool:
     return any(map(response.get, CURSORS))
 
 
-def start_of(request: Tree) -> Any:
+def start_of(request: ReadOnlyTree) -> Any:
     """Return the cursor at which any request continues, or None for a first page."""
     return request.get("ExclusiveStartKey") or request.get("NextToken") or None
 
 
-def has_filter(request: Tree) -> bool:
+def has_filter(request: ReadOnlyTree) -> bool:
     """It takes any request."""
     return any(map(request.get, _FILTERS))
 
 
-def count_of(response: Tree) -> int:
+def count_of(response: ReadOnlyTree) -> int:
     return int(response.get("Count", len(response.get("Items", ()))))
 
 
-def limits_ending_at(response: Tree) -> list[int]:
+def limits_ending_at(response: ReadOnlyTree) -> list[int]:
     """Return the values of Limit to try, in order, to get the same page with a cursor after its last item."""
     count = count_of(response)
     limits = [response["ScannedCount"]] if "ScannedCount" in response else range(count, count + _SKIPPED_MAX)
     return [each for each in limits if each]
 
 
-def equated(expression: str, request: Tree) -> set[str]:
+def equated(expression: str, request: ReadOnlyTree) -> set[str]:
     """Return the top-level attributes that must equal a value for a condition to hold."""
     names = request.get("ExpressionAttributeNames") or {}
     return {names.get(name, name) for name in _equated(parse_condition_text(expression))}
@@ -77,7 +78,7 @@ def reads_one_item(part: Access, schema: TableSchema) -> bool:
     return fixed_attributes(part).issuperset(schema.key)
 
 
-def changed_member(first: Tree, later: Tree) -> str | None:
+def changed_member(first: ReadOnlyTree, later: ReadOnlyTree) -> str | None:
     """Return a member by which the request for a later page selects other items than the first, or in another order.
 
     Values are not compared, since a program may compute one anew for each page, such as the current time.
@@ -86,7 +87,7 @@ def changed_member(first: Tree, later: Tree) -> str | None:
     return next((name for name in before if before[name] != after[name]), None)
 
 
-def _selection(request: Tree) -> dict[str, Any]:
+def _selection(request: ReadOnlyTree) -> dict[str, Any]:
     names = request.get("ExpressionAttributeNames") or {}
 
     def words(member: str) -> list[str]:

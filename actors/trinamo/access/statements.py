@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from trinamo.access.accesses import Access, Tree
+from trinamo.access.accesses import Access
+from trinamo.base import ReadOnlyTree
 
 if TYPE_CHECKING:
     from trinamo.expressions.syntax import ConditionTree
@@ -11,7 +12,7 @@ if TYPE_CHECKING:
     from trinamo.partiql.syntax import ValueLiteral
 
 
-def attributes_of(part: Access) -> Tree:
+def attributes_of(part: Access) -> ReadOnlyTree:
     """Return the item of a put or an INSERT, the key, or each `name = value` that a WHERE requires. Values are not validated.
 
     Of a statement it returns only scalars and parameters, since a key has no other values.
@@ -29,7 +30,7 @@ def attributes_of(part: Access) -> Tree:
     return {name: value for name, literal in entries if (value := value_of(part, literal)) is not None}
 
 
-def value_of(part: Access, literal: "ValueLiteral") -> Tree | None:
+def value_of(part: Access, literal: "ValueLiteral") -> ReadOnlyTree | None:
     """Return the value of a scalar or a parameter in a part's statement."""
     from trinamo.partiql.syntax import Parameter, Scalar
 

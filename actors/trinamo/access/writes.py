@@ -8,7 +8,8 @@ from typing import Any, Literal, NamedTuple
 
 import orjson
 
-from trinamo.access.accesses import Access, Action, Tree
+from trinamo.access.accesses import Access, Action
+from trinamo.base import ReadOnlyTree
 from trinamo.expressions import compile_condition, syntax
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
 from trinamo.expressions.syntax import Between, Comparison, FunctionCall, In, Node, Path, Sum, Value, nodes
@@ -111,7 +112,7 @@ def _depends_on_the_item(action: syntax.Action) -> bool:
     return action.section == "ADD" or appends or isinstance(action.operand, Sum)
 
 
-def item_after(part: Access, before: Tree | None) -> dict[str, Any] | None:
+def item_after(part: Access, before: ReadOnlyTree | None) -> dict[str, Any] | None:
     """Return what is known of an item after a write. It lacks the attributes that an update computes."""
     attributes = dict(part.attributes or {})
     if part.action is not Action.UPDATE:
@@ -153,14 +154,14 @@ def upper_bounds(part: Access) -> Iterator[tuple[str, dict[str, Any]]]:
                 yield attribute_of(path, part), part.members["ExpressionAttributeValues"][bound]
 
 
-def holds(members: Tree, member: str, item: Tree | None) -> bool:
+def holds(members: ReadOnlyTree, member: str, item: ReadOnlyTree | None) -> bool:
     """Evaluate a condition, a key condition or a filter of a request for an item, which is None if there is none."""
     values = _stored(members.get("ExpressionAttributeValues") or {})
     condition = compile_condition(members[member], members.get("ExpressionAttributeNames"), values)
     return condition(None if item is None else _stored(item))
 
 
-def _stored(attributes: Tree) -> Item:
+def _stored(attributes: ReadOnlyTree) -> Item:
     return read_attributes(orjson.loads(orjson.dumps(attributes))).tree
 
 

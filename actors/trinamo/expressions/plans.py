@@ -29,7 +29,7 @@ from trinamo.expressions.syntax import (
     Path,
     ProjectionTree,
     ResolvedPath,
-    Tree,
+    SyntaxTree,
     UpdateTree,
     nodes,
     print_tree,
@@ -236,7 +236,7 @@ def _projection_core(tree: ProjectionTree, names: Names) -> PathTree[bool]:
     return path_tree(leaves, longer_first=False)
 
 
-_Tree = TypeVar("_Tree", bound=Tree)
+_Tree = TypeVar("_Tree", bound=SyntaxTree)
 
 
 def _plan(text: str, tree: _Tree, names: Names, make: Callable[[_Tree, Names], Compiled]) -> Plan[Compiled]:

@@ -111,8 +111,8 @@ class UpdateTree:
     actions: tuple[Action, ...]
 
 
-Tree: TypeAlias = ConditionTree | ProjectionTree | UpdateTree
-Node: TypeAlias = Tree | Operand | Action
+SyntaxTree: TypeAlias = ConditionTree | ProjectionTree | UpdateTree
+Node: TypeAlias = SyntaxTree | Operand | Action
 
 
 def children(node: Node) -> "tuple[Node, ...]":
@@ -154,7 +154,7 @@ def nodes(tree: Node) -> list[Node]:
 # --- printing
 
 
-def print_tree(tree: Tree) -> str:
+def print_tree(tree: SyntaxTree) -> str:
     """Return a text that parses to this tree."""
     if isinstance(tree, ProjectionTree):
         return ", ".join(map(_print_path, tree.paths))

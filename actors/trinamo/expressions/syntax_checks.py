@@ -23,7 +23,7 @@ from trinamo.expressions.syntax import (
     Or,
     Path,
     Sum,
-    Tree,
+    SyntaxTree,
     UpdateTree,
     children,
     nodes,
@@ -33,7 +33,7 @@ from trinamo.model.requests.limits import NESTING_LEVELS_MAX
 _CONNECTIVES: Final = (And, Or, Not)
 
 
-def check_syntax_tree(tree: Tree) -> None:
+def check_syntax_tree(tree: SyntaxTree) -> None:
     """Check a tree. Raises `ExpressionError` for the first error."""
     found = nodes(tree)
     _check_paths(found)
@@ -63,7 +63,7 @@ def _check_paths(found: list[Node]) -> None:
                 raise errors.path_too_long(len(node.elements))
 
 
-def _check_functions(tree: Tree, found: list[Node], calls: list[FunctionCall]) -> None:
+def _check_functions(tree: SyntaxTree, found: list[Node], calls: list[FunctionCall]) -> None:
     for call in calls:
         if call.function not in FUNCTIONS:
             raise errors.unknown_function(call.function)
@@ -82,7 +82,7 @@ def _check_functions(tree: Tree, found: list[Node], calls: list[FunctionCall]) -
             raise errors.path_required(call.function)
 
 
-def _uses(tree: Tree, found: list[Node]) -> Iterator[tuple[FunctionCall, Use]]:
+def _uses(tree: SyntaxTree, found: list[Node]) -> Iterator[tuple[FunctionCall, Use]]:
     """Yield each call and where it stands."""
     if isinstance(tree, FunctionCall):
         yield tree, "condition"

@@ -29,6 +29,7 @@ from urllib.parse import parse_qsl
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.base.nesting import load_json
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.control_routes import (
@@ -38,7 +39,6 @@ from trinamo.gateway.control_routes import (
     RouteTable,
     Scope,
     Signer,
-    Tree,
     json_response,
 )
 from trinamo.gateway.http.account_endpoints import AccountRequest

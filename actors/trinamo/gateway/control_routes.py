@@ -5,16 +5,15 @@ Each feature exports its `Route`s. `trinamo.gateway.control_router` serves the t
 
 import enum
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from typing import Any, Literal, NamedTuple
+from typing import Literal, NamedTuple
 from urllib.parse import unquote
 
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.gateway.http.protocol import JSON
 from trinamo.gateway.http.responses import Answer
-
-Tree = dict[str, Any]
 
 
 class BadControlRequest(Exception):

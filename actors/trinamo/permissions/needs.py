@@ -14,7 +14,7 @@ from trinamo.access.accesses import PARTS_MAX, Access, Action, accesses
 from trinamo.access.accesses import ApiCall as ApiCall
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.access.operations import ROWS, Trait, operations_with
-from trinamo.base import frozen
+from trinamo.base import ReadOnlyTree, frozen
 from trinamo.model.requests.arns import aws_partition, make_arn
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX
@@ -29,7 +29,6 @@ from trinamo.permissions.errors import Undecided
 if TYPE_CHECKING:
     from trinamo.partiql import Statement
 
-Tree = Mapping[str, Any]
 
 ANY_RESOURCE: Final = "*"
 ON_POLICIES: Final = ("PutResourcePolicy", "GetResourcePolicy", "DeleteResourcePolicy")
@@ -75,7 +74,7 @@ class Need:
     part: Any = attrs.field(factory=dict)
     statement: "Statement | None" = None
     arn: str = ANY_RESOURCE
-    items: Sequence[Tree | None] = ()
+    items: Sequence[ReadOnlyTree | None] = ()
     scaled_in: tuple[str, str] | None = None
 
     @property

@@ -4,6 +4,7 @@ import math
 from collections.abc import Mapping
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.usage import charges
 from trinamo.usage.prices import HOURS_PER_MONTH, ClassPrices, Prices
 
@@ -12,8 +13,6 @@ RUNS_MAX: Final = 10**15
 SECONDS_PER_MONTH: Final = HOURS_PER_MONTH * 3600
 _MILLION: Final = 1e6
 _GB: Final = 1024**3
-
-Tree = dict[str, Any]
 
 
 def estimate(report: Mapping[str, Any], prices: Prices, runs: int = RUNS) -> Tree:

@@ -1,10 +1,11 @@
 """The report of `GET /_trinamo/usage`: a snapshot by table and index, with their settings, as a tree for JSON."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage import charges
 from trinamo.usage.charges import LOAD, Resource, Units
@@ -21,8 +22,6 @@ _ALWAYS_SHOWN: Final = (
     charges.WRITE_THROTTLES,
 )
 """Other measures are left out while they are 0."""
-
-Tree = dict[str, Any]
 
 
 class Capacity(NamedTuple):

@@ -2,17 +2,15 @@
 
 import json
 from contextlib import suppress
-from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
+from trinamo.base import Tree
 from trinamo.base.release import mismatch
 from trinamo.client.aws.credentials import DiscoveredCredentials, plain_keys
 from trinamo.client.aws.destination import DEFAULT_REGION, at_url
 from trinamo.client.network.blocking import Blocking, run
 from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient, Origin, Response
 from trinamo.model.requests.signing import SERVICE, Credentials, sign, stamp
-
-Tree = dict[str, Any]
 
 
 class ControlRefused(RuntimeError):

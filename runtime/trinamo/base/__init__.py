@@ -1,4 +1,4 @@
-"""Identifiers, errors and class decorators that every package uses.
+"""Identifiers, errors, types and class decorators that every package uses.
 
 It may import no other package.
 """
@@ -24,6 +24,7 @@ from trinamo.base.errors import (
 )
 from trinamo.base.ids import Index, KeyspaceId, NodeId, PartitionId, Term
 from trinamo.base.immutable import frozen, immutable
+from trinamo.base.trees import ReadOnlyTree, Tree
 
 __all__ = [
     "DeadlineExceeded",
@@ -40,11 +41,13 @@ __all__ = [
     "Overloaded",
     "PartitionId",
     "ProposalDropped",
+    "ReadOnlyTree",
     "Stopped",
     "StorageDamaged",
     "StorageError",
     "StorageFull",
     "Term",
+    "Tree",
     "WireError",
     "WorkIsOver",
     "WrongEpoch",

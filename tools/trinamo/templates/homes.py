@@ -7,12 +7,11 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.policies import deployed_policy
 from trinamo.templates.reading import REGION_VARIABLES, Given
-
-Tree = dict[str, Any]
 
 _WITH_ALTERNATIVES: Final = ("Resource", "NotResource", "Condition")
 _REGION_KEY: Final = "aws:RequestedRegion"

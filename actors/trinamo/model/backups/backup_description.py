@@ -1,13 +1,10 @@
 """How DescribeBackup, ListBackups and their like describe a backup, and what it has recorded about its table."""
 
-from typing import Any
-
+from trinamo.base import Tree
 from trinamo.model.backups.backups import Backup, BackupStatus
 from trinamo.model.settings.throughput import NO_LIMIT
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, table_address
 from trinamo.model.tables.table_description import table_description
-
-Tree = dict[str, Any]
 
 
 def backup_details(backup: Backup, status: BackupStatus) -> Tree:

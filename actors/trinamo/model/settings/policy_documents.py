@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError, invalid_parameters, validation
 from trinamo.model.requests.limits import RESOURCE_POLICY_SIZE_MAX
 
@@ -30,8 +31,6 @@ _UNBOUNDED: Final = (
     "Resource-based policy grants unbounded access in one or more elements."
     " Please revise the policy to ensure least-privilege form of access"
 )
-
-Tree = dict[str, Any]
 
 
 def canonical_document(document: str, partition: str = "aws") -> str:

@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from trinamo.access.writes import Effect
-from trinamo.bugs.advice.exchanges import Tree
+from trinamo.base import Tree
 from trinamo.bugs.findings.senders import Sender
 
 TIMESTAMP_MIN: Final = 10**9  # seconds since 1970, in 2001

@@ -11,12 +11,11 @@ from trinamo.access.accesses import Access, Action, ApiCall, accesses
 from trinamo.access.batches import unprocessed_request
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.bugs.findings.senders import Sender
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.numbers import canonical
-
-Tree = dict[str, Any]
 
 _SHOWN_MAX: Final = 120  # characters of a user's key or expression
 

@@ -8,7 +8,8 @@ from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import changed_member, reads_one_item
-from trinamo.bugs.advice.exchanges import SeenExchange, TableFacts, Tree, as_json, shown, text_of
+from trinamo.base import Tree
+from trinamo.bugs.advice.exchanges import SeenExchange, TableFacts, as_json, shown, text_of
 from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
 
 PATIENCE_S: Final = 10.0  # a program may work on a page, or back off

@@ -9,8 +9,9 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.writes import condition_nodes, effects_of, holds, item_after, named_attributes
+from trinamo.base import Tree
 from trinamo.bugs.advice.dependence import TIMESTAMP_MIN, Read
-from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, Tree
+from trinamo.bugs.advice.exchanges import ItemAccess, ItemName
 from trinamo.expressions import CONDITION
 from trinamo.expressions.syntax import Value
 

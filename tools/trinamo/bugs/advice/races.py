@@ -18,8 +18,9 @@ import attrs
 from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
 from trinamo.access.writes import effects_of, holds, item_after
+from trinamo.base import Tree
 from trinamo.bugs.advice.dependence import Dependence, Read, dependence_of
-from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, Tree, item_id_of
+from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, item_id_of
 from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
 from trinamo.bugs.advice.guards import Claim, Guard, generated_parts, guard_of, words_of
 from trinamo.bugs.advice.interleavings import Sent, lagging_index, lost_update, outdated_check

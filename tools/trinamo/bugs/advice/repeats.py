@@ -12,7 +12,8 @@ import attrs
 from trinamo.access.accesses import Action
 from trinamo.access.expression_form import quoted
 from trinamo.access.writes import effects_of, fails_when_repeated, item_after
-from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, Tree, shown
+from trinamo.base import Tree
+from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, shown
 from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
 
 DOUBTS_MAX: Final = 64  # whole items

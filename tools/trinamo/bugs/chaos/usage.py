@@ -15,7 +15,8 @@ from typing import Final
 from trinamo.access.accesses import Access, Action
 from trinamo.access.statements import attributes_of
 from trinamo.access.writes import assigned_values, updated_attributes
-from trinamo.bugs.chaos.records.runs import Request, Site, Tree
+from trinamo.base import Tree
+from trinamo.bugs.chaos.records.runs import Request, Site
 
 NEARBY_MAX: Final = 20  # requests before or after a write, so that a long loop takes linear time
 ITEMS_MAX: Final = 100  # of one response, for the same reason

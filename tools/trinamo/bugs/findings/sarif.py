@@ -2,11 +2,12 @@
 
 import hashlib
 from pathlib import PurePath, PureWindowsPath
-from typing import Any, Final
+from typing import Final
 from urllib.parse import quote
 
 import attrs
 
+from trinamo.base import Tree
 from trinamo.base.text import printable
 from trinamo.bugs.findings.baseline import Identity
 from trinamo.bugs.findings.bugs import Group
@@ -15,8 +16,6 @@ from trinamo.bugs.findings.model import Finding, Location, Step
 from trinamo.bugs.findings.pointers import explain_command
 from trinamo.bugs.findings.report import Report
 from trinamo.bugs.findings.text import lines_of
-
-Tree = dict[str, Any]
 
 _SCHEMA: Final = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 _ROOT: Final = "SRCROOT"

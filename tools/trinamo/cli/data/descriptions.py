@@ -4,10 +4,9 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.base.byte_sizes import size_text
 from trinamo.cli.common.output import print_table
-
-Tree = dict[str, Any]
 
 _INDEX_KINDS: Final = {"GlobalSecondaryIndexes": "GSI", "LocalSecondaryIndexes": "LSI"}
 

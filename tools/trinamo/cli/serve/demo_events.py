@@ -2,9 +2,9 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from typing import Final
 
-Tree = dict[str, Any]
+from trinamo.base import Tree
 
 ELECTION_MAX_S: Final = 4.0  # a majority of replicas elects a leader sooner; the console has the same limit
 

@@ -7,9 +7,10 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.history import ANY as ANY
-from trinamo.server.upstream.names import ARN, Tree
+from trinamo.server.upstream.names import ARN
 
 MISSING: Final = "(missing)"
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import trio
 
+from trinamo.base import Tree
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
@@ -18,7 +19,6 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
 from trinamo.server.upstream.history import SavedWrites, WriteLog
-from trinamo.server.upstream.names import Tree
 
 
 class Compared:

@@ -15,6 +15,7 @@ import trio
 
 from trinamo.access.batches import processed_request
 from trinamo.access.operations import Effect, Trait, operations_with, row_of
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
 from trinamo.gateway.http.protocol import ApiRequest, Handle, ReplyDropped
@@ -25,7 +26,7 @@ from trinamo.server.compare.mirror import ALL_TABLES, Mirror
 from trinamo.server.compare.pages import Reads, TooLarge, has_more, is_first, read_pages, whole_request
 from trinamo.server.upstream.answers import NoAnswer, tree_of
 from trinamo.server.upstream.history import Write
-from trinamo.server.upstream.names import Tree, accesses_of, effect_of, name_of, tables_in
+from trinamo.server.upstream.names import accesses_of, effect_of, name_of, tables_in
 from trinamo.server.upstream.removal import Patience
 from trinamo.world import Clock
 

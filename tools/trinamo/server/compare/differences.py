@@ -13,11 +13,11 @@ from typing import Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.server.compare.answers import Mismatch, Rule
 from trinamo.server.upstream.history import WriteLog
-from trinamo.server.upstream.names import Tree
 
 FORMAT: Final = "trinamo difference 1"
 FILE_NAME: Final = "trinamo-difference.json"

@@ -8,11 +8,12 @@ from typing import Final
 import orjson
 
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.engine import RemoteEngine
 from trinamo.server.upstream.history import CHANGE_STATUS, Write, WriteLog, perform_fully
-from trinamo.server.upstream.names import ARN, Tree, with_tables
+from trinamo.server.upstream.names import ARN, with_tables
 from trinamo.world import Clock
 
 ASIDE_MAX: Final = 10_000

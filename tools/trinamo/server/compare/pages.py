@@ -5,8 +5,8 @@ from typing import Final
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.server.compare.answers import ANY
-from trinamo.server.upstream.names import Tree
 
 Ask = Callable[[str, Tree], Awaitable[Tree]]
 """Performs an operation. Raises `ApiError`."""

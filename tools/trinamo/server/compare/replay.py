@@ -8,6 +8,7 @@ from typing import NamedTuple
 import orjson
 import trio
 
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.compare.answers import Mismatch, Rule, error_tree, mismatches
 from trinamo.server.compare.comparison import COMPARED
@@ -15,7 +16,6 @@ from trinamo.server.compare.differences import FORMAT
 from trinamo.server.compare.pages import TooLarge, read_pages
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.upstream.names import Tree
 
 
 class Recorded(NamedTuple):

@@ -3,9 +3,9 @@
 from functools import partial
 from typing import Any
 
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, Tree
 from trinamo.cluster import TableRecord
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
 from trinamo.server.control.live_cluster import LiveCluster

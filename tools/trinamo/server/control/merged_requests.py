@@ -5,15 +5,13 @@ somebody reads, and numbers it in the order in which it ended. Bodies stay where
 """
 
 from collections import deque
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import trio
 
-from trinamo.base import NodeId, OperatingError
+from trinamo.base import NodeId, OperatingError, Tree
 from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog
 from trinamo.server.rpc import Processes
-
-Tree = dict[str, Any]
 
 
 class _Fetched(NamedTuple):

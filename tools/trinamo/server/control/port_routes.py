@@ -7,8 +7,9 @@ from typing import Any, Final
 import attrs
 import trio
 
+from trinamo.base import Tree
 from trinamo.gateway.connections import ServerStatistics
-from trinamo.gateway.control_routes import ControlRequest, Route, RouteTable, Scope, Tree, not_found_if_empty
+from trinamo.gateway.control_routes import ControlRequest, Route, RouteTable, Scope, not_found_if_empty
 from trinamo.gateway.http.durations import Histograms, add_up
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.gateway.http.responses import Answer

@@ -9,9 +9,9 @@ from typing import Final
 
 import attrs
 
-from trinamo.base import OperatingError, PartitionId
+from trinamo.base import OperatingError, PartitionId, Tree
 from trinamo.cluster.tasks import for_each
-from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere, live_node
 from trinamo.server.control.majority import while_running
 

@@ -4,15 +4,13 @@ Both take the error for a throttle from `trinamo.gateway.request_faults`, as the
 """
 
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any
 
 import orjson
 
 from trinamo.access.batches import add_unprocessed, has_tables, split_batch
+from trinamo.base import Tree
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError, transaction_canceled
-
-Tree = dict[str, Any]
 
 
 def limited(parameters: Tree, count: int) -> Tree:

@@ -19,13 +19,14 @@ from trinamo.access.accesses import Access, table_of
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
 from trinamo.access.statements import attributes_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.runs import ItemId, Row
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import Item
 from trinamo.server.calls import call
-from trinamo.server.layers.behaviors.engine import Tree, copied
+from trinamo.server.layers.behaviors.engine import copied
 from trinamo.server.layers.behaviors.schemas import id_of, key_of
 
 BATCH_SIZE: Final = 25

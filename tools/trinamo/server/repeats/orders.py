@@ -12,9 +12,10 @@ from typing import Any, Final, NamedTuple
 
 import trio
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Origin, Result
-from trinamo.bugs.chaos.records.runs import Abandoned, Tree
+from trinamo.bugs.chaos.records.runs import Abandoned
 from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.callers import read_sender

@@ -21,11 +21,12 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.statements import attributes_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.runs import UNFIT, Request, Run, items_written
 from trinamo.bugs.chaos.records.writes import has_condition
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.values.items import Item
-from trinamo.server.layers.behaviors.engine import Tree, copied
+from trinamo.server.layers.behaviors.engine import copied
 from trinamo.server.repeats.performer import Performer
 from trinamo.server.repeats.replay import has_other_outcome, sees_writes_of_a
 

@@ -16,10 +16,11 @@ from typing import Final, NamedTuple
 import attrs
 import trio
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.coverage import name_of
 from trinamo.bugs.chaos.experiments import Partner, Subject
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import Request, Tree, path_of
+from trinamo.bugs.chaos.records.runs import Request, path_of
 from trinamo.bugs.chaos.selection.turns import Demand
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.model import Location

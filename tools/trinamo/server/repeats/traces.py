@@ -22,11 +22,12 @@ import trio
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import CURSORS, start_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records import held_locks
 from trinamo.bugs.chaos.records.plans import USUAL, Plan
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Result
-from trinamo.bugs.chaos.records.runs import Address, Request, Run, Site, Tree
+from trinamo.bugs.chaos.records.runs import Address, Request, Run, Site
 from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

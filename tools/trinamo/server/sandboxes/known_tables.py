@@ -7,7 +7,7 @@ names with these tables when the test ends.
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from trinamo.gateway.control_routes import Tree
+from trinamo.base import Tree
 
 DELETED_MAX: Final = 1_000
 

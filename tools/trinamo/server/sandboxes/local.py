@@ -13,9 +13,8 @@ import attrs
 import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
-from trinamo.base import OperatingError, Stopped
+from trinamo.base import OperatingError, Stopped, Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import Tree
 from trinamo.gateway.http.keyring import AccountSecret, ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn

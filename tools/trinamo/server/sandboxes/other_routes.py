@@ -10,8 +10,9 @@ from typing import Final
 
 import attrs
 
+from trinamo.base import Tree
 from trinamo.faults.verbs import Kind, verb_of
-from trinamo.gateway.control_routes import ControlRequest, Route, Tree
+from trinamo.gateway.control_routes import ControlRequest, Route
 from trinamo.server.checkpoints.contents import Contents
 from trinamo.server.control.live_cluster import best_informed_node
 from trinamo.server.sandboxes.first_use import changes_with_time

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from trinamo.gateway.control_routes import Tree
+from trinamo.base import Tree
 from trinamo.server.control.usage import ClusterUsage
 
 

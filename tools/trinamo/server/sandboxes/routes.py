@@ -7,13 +7,13 @@ cannot use these routes.
 from collections.abc import Callable
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.gateway.control_routes import (
     BadControlRequest,
     ControlRequest,
     Route,
     RouteHandler,
     Scope,
-    Tree,
     not_found_if_empty,
 )
 from trinamo.gateway.http.keyring import caller_of

@@ -11,7 +11,7 @@ from typing import Final, Protocol
 import attrs
 import trio
 
-from trinamo.gateway.control_routes import Tree
+from trinamo.base import Tree
 from trinamo.server.triggers.call_hold import Caller
 from trinamo.server.triggers.functions import Function, url_function
 from trinamo.server.triggers.polled_function import PolledFunction

@@ -16,8 +16,9 @@ import orjson
 import trio
 
 from trinamo.access.operations import Effect, row_of
+from trinamo.base import Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest, Tree
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.keyring import ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn

@@ -7,7 +7,8 @@ clock_set_back    the time `to` which the clock was last set back, and its `offs
 
 from functools import cache
 
-from trinamo.gateway.control_routes import ControlRequest, RouteHandler, Tree
+from trinamo.base import Tree
+from trinamo.gateway.control_routes import ControlRequest, RouteHandler
 from trinamo.server.service.cluster import Cluster
 
 

@@ -6,11 +6,11 @@ A fault selects tables by name in all accounts (`trinamo.faults.verbs`). A confi
 from collections import Counter
 from typing import Final
 
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, Tree
 from trinamo.faults import Fault, InvalidFault, Kind
 from trinamo.faults.selection import split_table_arn, within
 from trinamo.faults.verbs import read_verb
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.service.cluster import Cluster
 

@@ -6,8 +6,9 @@ second address there. A Region with any other table is *separate*.
 """
 
 from trinamo.access.caller_tables import CallerTables
+from trinamo.base import Tree
 from trinamo.cluster import TableRecord
-from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.partition.state.settings import region_of
 from trinamo.server.service.cluster import Cluster
 

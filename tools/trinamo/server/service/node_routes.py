@@ -1,6 +1,7 @@
 """The control requests `/_trinamo/nodes`, which add and remove nodes."""
 
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.base import Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.server.service.cluster import Cluster
 
 

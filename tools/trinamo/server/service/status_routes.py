@@ -7,16 +7,9 @@ These handlers describe our own nodes. With `--upstream` or `--compare`, the eng
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from trinamo.base import NodeId, OperatingError
+from trinamo.base import NodeId, OperatingError, Tree
 from trinamo.base.release import RELEASE
-from trinamo.gateway.control_routes import (
-    ControlRequest,
-    Route,
-    Scope,
-    Tree,
-    json_response,
-    not_found_if_empty,
-)
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, json_response, not_found_if_empty
 from trinamo.gateway.http.responses import Answer
 from trinamo.server.control.live_cluster import elsewhere
 from trinamo.server.nodes.node_report import NodeReport

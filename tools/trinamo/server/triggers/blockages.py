@@ -12,8 +12,9 @@ from typing import Any, Final
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.base.text import printable
-from trinamo.gateway.control_routes import BadControlRequest, Tree
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.triggers.shard_reader import Pause
 from trinamo.triggers import Delivery
 from trinamo.triggers.delivery import Record, sequence_number

@@ -4,7 +4,8 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from trinamo.access.namespaces import SEPARATE, Namespace
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.base import Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.triggers.functions import TIMEOUT_S
 from trinamo.world import Clock

@@ -19,11 +19,12 @@ from typing import Final
 import orjson
 
 from trinamo.access.operations import Trait, operations_with, row_of
+from trinamo.base import Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.requests.arns import make_arn
 from trinamo.model.requests.errors import ApiError, expired_iterator, validation
 from trinamo.server.upstream.answers import NOT_FOUND, Send, tree_of
-from trinamo.server.upstream.names import Tree, accesses_of, with_tables
+from trinamo.server.upstream.names import accesses_of, with_tables
 from trinamo.world import system_random
 
 STREAMS_MAX: Final = 10_000  # that are remembered; the engine is asked again for others

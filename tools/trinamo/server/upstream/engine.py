@@ -9,11 +9,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.server.remote import Remote, configured_stream_delay_s
 from trinamo.server.upstream.answers import Send
 from trinamo.server.upstream.forwarder import Forwarder, RemoteFailed, open_forwarder
-from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import Ownership, prefix_of
 from trinamo.server.upstream.prefix import ALTERNATOR_NAME_SIZE_MAX, Prefix
 from trinamo.server.upstream.record import Record, default_directory

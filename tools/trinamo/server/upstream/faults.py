@@ -2,6 +2,7 @@
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.faults import Faults
 from trinamo.faults.fault import note_changed_read
 from trinamo.gateway.http.protocol import ApiRequest
@@ -10,7 +11,7 @@ from trinamo.gateway.stream_pages import StreamPage
 from trinamo.model.values.sizes import item_size
 from trinamo.server.layers.effects import canceled, limited, perform_in_part
 from trinamo.server.upstream.answers import Send, tree_of
-from trinamo.server.upstream.names import Tree, name_of
+from trinamo.server.upstream.names import name_of
 from trinamo.server.upstream.sent_tokens import SentTokens
 from trinamo.world import Clock
 

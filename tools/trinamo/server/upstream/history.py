@@ -7,11 +7,12 @@ import attrs
 import orjson
 
 from trinamo.access.batches import unprocessed_request
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.engine import RemoteEngine
-from trinamo.server.upstream.names import Tree, created_table
+from trinamo.server.upstream.names import created_table
 from trinamo.server.upstream.removal import WAIT_MAX_S, Patience
 from trinamo.server.waiting import is_worth_waiting
 from trinamo.world import Clock

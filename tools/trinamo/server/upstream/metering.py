@@ -5,10 +5,10 @@ from typing import Final
 import orjson
 
 from trinamo.access.operations import Trait, operations_with
+from trinamo.base import Tree
 from trinamo.model.requests.capacity import read_units
 from trinamo.model.values.sizes import item_size
 from trinamo.server.upstream.answers import tree_of
-from trinamo.server.upstream.names import Tree
 
 _WITH_CAPACITY: Final = operations_with(Trait.ITEMS)
 

@@ -9,10 +9,10 @@ from typing import Any, Final, NamedTuple
 
 from trinamo.access.accesses import Access, Action, ApiCall, accesses
 from trinamo.access.operations import Effect, row_of
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
-Tree = dict[str, Any]
 Visit = Callable[[str], str]
 """Takes a name or an ARN, and returns what is to stand in its place."""
 

@@ -13,12 +13,13 @@ from contextlib import suppress
 from typing import Any, Final
 
 from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.remote import Remote
 from trinamo.server.upstream.answers import NOT_FOUND, tree_of
 from trinamo.server.upstream.forwarder import Forwarder
-from trinamo.server.upstream.names import Tree, created_table, effect_of, name_of, tables_in
+from trinamo.server.upstream.names import created_table, effect_of, name_of, tables_in
 from trinamo.server.upstream.record import Record
 from trinamo.world import Clock, move_on_at
 

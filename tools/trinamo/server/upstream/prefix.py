@@ -10,9 +10,10 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.upstream.answers import NOT_FOUND, ForwardedError, Send, tree_of
-from trinamo.server.upstream.names import ARN, Tree, with_tables
+from trinamo.server.upstream.names import ARN, with_tables
 
 _NAME: Final = re.compile(r"[a-zA-Z0-9_.-]{3,255}")
 _TOKEN_SIZE_MAX: Final = 36  # DynamoDB: of a ClientRequestToken

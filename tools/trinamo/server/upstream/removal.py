@@ -5,11 +5,11 @@ from typing import Final
 
 import attrs
 
+from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.upstream.answers import NOT_FOUND, NoAnswer
 from trinamo.server.upstream.forwarder import Forwarder
-from trinamo.server.upstream.names import Tree
 from trinamo.server.upstream.ownership import describe, owns, prefix_of
 from trinamo.server.upstream.record import Record
 from trinamo.usage.charges import THROTTLING_CODES

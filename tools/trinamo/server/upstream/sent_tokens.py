@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
+from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.upstream.names import Tree
 from trinamo.world import Clock
 
 TOKENS_MAX: Final = 10_000  # the oldest token is then forgotten

@@ -9,6 +9,7 @@ import trio
 
 from trinamo.access.batches import processed_request
 from trinamo.access.operations import Effect
+from trinamo.base import Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
@@ -25,7 +26,7 @@ from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of
 from trinamo.server.upstream.history import SavedWrites, Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, with_estimated_capacity, without_capacity
-from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
+from trinamo.server.upstream.names import effect_of, name_of, tables_in
 from trinamo.server.upstream.sent_tokens import SentTokens
 from trinamo.usage.answers import count_answer
 from trinamo.usage.charges import consumed_units

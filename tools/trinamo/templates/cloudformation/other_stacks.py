@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from trinamo.base import Tree
 from trinamo.templates.cloudformation.links import Links, StackResource
 from trinamo.templates.cloudformation.resources import ATTACHED, declared, exists, role_handles
-from trinamo.templates.cloudformation.statements import Tree, as_written, document_of, one_or_many
+from trinamo.templates.cloudformation.statements import as_written, document_of, one_or_many
 from trinamo.templates.cloudformation.template import Node, Template
 from trinamo.templates.survey import UNREADABLE
 

@@ -4,13 +4,12 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from trinamo.base import Tree
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import is_served
 from trinamo.server.init.source import Unresolved
 from trinamo.templates.cloudformation.template import Node
 from trinamo.templates.survey import ANY_ACTION, GAP, SOURCE, action_patterns, assumed_roles
-
-Tree = dict[str, Any]
 
 
 def document_of(document: Node, name: str) -> Tree:

@@ -19,7 +19,7 @@ from trinamo.templates.terraform.functions import FUNCTIONS
 from trinamo.templates.terraform.statements import ACTIONS_OF, actions_in, may_matter
 from trinamo.templates.terraform.syntax import (
     Expression,
-    Tree,
+    HclNode,
     has_template,
     heredoc,
     parse_template,
@@ -81,7 +81,7 @@ class Scope:
         except Unresolved as error:
             return error
 
-    def _value(self, tree: Tree) -> Any:
+    def _value(self, tree: HclNode) -> Any:
         self.reading.spend(self.source)
         if not hasattr(tree, "data"):
             return self._json(tree)
@@ -132,7 +132,7 @@ class Scope:
             return self._value(parse_template(value, self.source))
         return value
 
-    def _key(self, key: Tree) -> str:
+    def _key(self, key: HclNode) -> str:
         [inner] = parts(key)
         if inner.data == "expr_term" and len(inner.children) == 1:
             [inner] = inner.children
@@ -145,7 +145,7 @@ class Scope:
     def _is_open(self, value: Any) -> bool:
         return self.reading.is_survey and has_unknown(value)
 
-    def _object(self, written: Mapping[str, Tree]) -> dict[str, Any]:
+    def _object(self, written: Mapping[str, HclNode]) -> dict[str, Any]:
         found = {}
         for name, value in written.items():
             if self.reading.is_survey and ACTIONS_OF.get(name) in written:
@@ -155,14 +155,14 @@ class Scope:
                 found[name] = self._deferred(value)
         return found
 
-    def _actions(self, *written: Tree, beside: Any = None) -> frozenset[str]:
+    def _actions(self, *written: HclNode, beside: Any = None) -> frozenset[str]:
         """Return the actions that some expressions name, with those `beside` them. Their own choices still count."""
         try:
             return actions_in(beside, *map(self._checked, written))
         except ValueError:
             return ANY_ACTION
 
-    def _choose(self, condition: Tree, first: Tree, second: Tree) -> Any:
+    def _choose(self, condition: HclNode, first: HclNode, second: HclNode) -> Any:
         """In a survey, `var.loud ? [{ Action = "sns:Publish" }] : []` is a choice only about that action."""
         start = self.reading.choices
         holds = self._value(condition)
@@ -180,7 +180,7 @@ class Scope:
             ]
         return value
 
-    def _operate(self, sign: str, left: Any, written: Tree) -> Any:
+    def _operate(self, sign: str, left: Any, written: HclNode) -> Any:
         is_logical = sign in ("&&", "||")
         if is_logical and not self._is_open(left) and boolean(left) == (sign == "||"):
             return boolean(left)
@@ -198,7 +198,7 @@ class Scope:
         result = _ARITHMETIC[sign](exact(left), exact(right))
         return result if isinstance(result, bool) else number(result)
 
-    def _step(self, value: Any, step: Tree) -> Any:
+    def _step(self, value: Any, step: HclNode) -> Any:
         """Return an attribute or an element of a value, or those of all its elements."""
         if step.data in ("attr_splat", "full_splat"):
             elements = value if isinstance(value, list) else [] if value is None else [value]
@@ -224,13 +224,13 @@ class Scope:
             raise KeyError(key)
         return known(value[int(number(key))])
 
-    def _steps(self, value: Any, steps: list[Tree]) -> Any:
+    def _steps(self, value: Any, steps: list[HclNode]) -> Any:
         for step in steps:
             self.reading.spend(self.source)
             value = self._step(value, step)
         return value
 
-    def _call(self, children: list[Tree]) -> Any:
+    def _call(self, children: list[HclNode]) -> Any:
         name = "::".join(word(each) for each in children if each.data == "identifier")
         listed = children[-1] if children[-1].data == "arguments" else None
         written = [] if listed is None else parts(listed)
@@ -311,14 +311,14 @@ class Scope:
         with self.reading.evaluating(("template", path), self.source, path):
             return self.bind(variables)._json(self._file(path))
 
-    def _loop(self, header: Tree, collection: Any) -> Iterator["Scope"]:
+    def _loop(self, header: HclNode, collection: Any) -> Iterator["Scope"]:
         """Yield a scope for each element of `for key, value in collection`."""
         names = parts(header)[:-1]
         for pair in pairs(collection):
             self.reading.spend(self.source)
             yield self.bind(dict(zip(map(word, names), pair[-len(names) :], strict=True)))
 
-    def _comprehend(self, tree: Tree, children: list[Tree]) -> Any:
+    def _comprehend(self, tree: HclNode, children: list[HclNode]) -> Any:
         collection = self._value(parts(children[0])[-1])
         if self.reading.is_survey and is_unknown(collection):
             return stand_in(("for", collection, self.source.line))
@@ -394,7 +394,7 @@ class Scope:
         return value
 
 
-def _type(kind: Tree) -> tuple[str, list[Tree]]:
+def _type(kind: HclNode) -> tuple[str, list[HclNode]]:
     """Return the name and the arguments of a type such as `list(string)`."""
     [inner] = parts(kind)
     if inner.data != "function_call":

@@ -14,7 +14,7 @@ from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import Reading
 from trinamo.templates.syntax_errors import syntax_error
 
-Tree = Any
+HclNode = Any
 """A node of lark's parse tree, with the rule's name in `data`."""
 
 _LABELS: Final = {
@@ -84,7 +84,7 @@ def _parsable_blocks(reading: Reading, source: Source) -> Block:
     return file
 
 
-def _parse(text: str, source: Source) -> Tree:
+def _parse(text: str, source: Source) -> HclNode:
     import hcl2  # takes 300 ms
     from lark import UnexpectedInput
 
@@ -98,14 +98,14 @@ def _parse(text: str, source: Source) -> Tree:
         raise ValueError(f"{source}: {reason}") from None
 
 
-def parts(tree: Tree) -> list[Tree]:
+def parts(tree: HclNode) -> list[HclNode]:
     """Return the children of a node, without punctuation and comments."""
     return [
         each for each in tree.children if not isinstance(each, str) and each.data != "new_line_or_comment"
     ]
 
 
-def word(tree: Tree) -> str:
+def word(tree: HclNode) -> str:
     """Return the text of a name, a literal or a label."""
     if tree.data == "string":
         return "".join(unescape(str(part.children[0])) for part in parts(tree))
@@ -122,7 +122,7 @@ def unescape(text: str) -> str:
     return text[1:] if text.startswith(("$${", "%%{")) else _ESCAPE.sub(replace, text)
 
 
-def _block(kind: str, labels: tuple[str, ...], body: Tree, source: Source, first_line: int) -> Block:
+def _block(kind: str, labels: tuple[str, ...], body: HclNode, source: Source, first_line: int) -> Block:
     block = Block(kind, labels, {}, [], source)
     for each in parts(body):
         name, *rest, last = parts(each)
@@ -146,7 +146,7 @@ def has_template(text: str) -> bool:
 
 
 @functools.lru_cache(maxsize=64)  # each instance of a resource evaluates the same text
-def parse_template(text: str, source: Source) -> Tree:
+def parse_template(text: str, source: Source) -> HclNode:
     """Return the tree of a text with interpolations and without quotes, as JSON files and heredocs have them."""
     pieces, position = [], 0
     while opening := _OPENING.search(text, position):
@@ -164,7 +164,7 @@ def _quoted(text: str) -> str:
     return text.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
 
 
-def heredoc(tree: Tree) -> str:
+def heredoc(tree: HclNode) -> str:
     """Return the lines between the markers of a heredoc."""
     text = "".join(word(tree).splitlines(keepends=True)[1:-1])
     return textwrap.dedent(text) if tree.data == "heredoc_template_trim" else text

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple, Self
 from uuid import uuid4
 
+from trinamo.base import Tree
 from trinamo.usage.costs import estimate, money
 from trinamo.usage.prices import Prices
 from trinamo.usage.snapshot import LoggedRequest
@@ -15,7 +16,6 @@ PRICES_VARIABLE: Final = "TRINAMO_PRICES"
 _GROUPS_MAX: Final = 20  # in the repr
 _KEYS_MAX: Final = 3  # of a group
 
-Tree = dict[str, Any]
 
 on_read: Final[list[Callable[[], None]]] = []
 """Called whenever a `Usage` is read. Chaos leaves such a test alone, since it changes the number of requests."""

@@ -10,9 +10,8 @@ from decimal import Context, Decimal
 from enum import Enum, auto
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.times import ISO_YEAR
-
-Tree = dict[str, Any]
 
 _NUMBERS: Final = Context(prec=38)  # DynamoDB
 _DIGITS: Final = re.compile(r"\d{1,18}$")

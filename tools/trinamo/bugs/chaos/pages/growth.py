@@ -11,11 +11,12 @@ import attrs
 
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.statements import attributes_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import ExaminedCall, Verdict
 from trinamo.bugs.chaos.pages.key_lists import has_unread_keys, key_list_of
 from trinamo.bugs.chaos.pages.paging import cursor_of
 from trinamo.bugs.chaos.pages.ranges import covers, cursor_attributes
-from trinamo.bugs.chaos.records.runs import Request, Tree
+from trinamo.bugs.chaos.records.runs import Request
 from trinamo.model.values.sizes import item_size
 
 PAGE_SIZE: Final = 1 << 20  # DynamoDB

@@ -10,12 +10,13 @@ from typing import Final
 import attrs
 
 from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.bugs.chaos.pages.fillers import Likeness, filler, varied
 from trinamo.bugs.chaos.pages.ranges import cursor_attributes, made_up_item, reads_range
 from trinamo.bugs.chaos.pages.remainders import graded_by_use
 from trinamo.bugs.chaos.records.plans import Ask, Genuine, Perform, Plan, Steps
-from trinamo.bugs.chaos.records.runs import Abandoned, Address, Answer, Request, Run, Tree, written
+from trinamo.bugs.chaos.records.runs import Abandoned, Address, Answer, Request, Run, written
 from trinamo.faults.behaviors import LIMIT_MAX, RequestBehavior
 from trinamo.model.requests.errors import ApiError
 

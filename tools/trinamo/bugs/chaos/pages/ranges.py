@@ -8,8 +8,9 @@ from trinamo.access.accesses import Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import has_filter, reads_one_item
 from trinamo.access.writes import attribute_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.pages.fillers import varied
-from trinamo.bugs.chaos.records.runs import Request, Tree
+from trinamo.bugs.chaos.records.runs import Request
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text
 

@@ -2,9 +2,9 @@
 
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.pages.fillers import varied
 from trinamo.bugs.chaos.records.nested_values import opened, with_part
-from trinamo.bugs.chaos.records.runs import Tree
 
 _DISTANCE: Final = 1_000  # from an existing element; a test's own elements are often numbered 1, 2, 3
 _FIRST_ELEMENT: Final = {"S": "added by B"}

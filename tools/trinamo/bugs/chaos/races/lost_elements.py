@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Verdict
 from trinamo.bugs.chaos.kinds import MAY_HOLD_LOCK, RACE
 from trinamo.bugs.chaos.races.elements import with_another_element
@@ -24,15 +25,7 @@ from trinamo.bugs.chaos.races.rivals import Rival, read_then_written
 from trinamo.bugs.chaos.records.facts import untyped
 from trinamo.bugs.chaos.records.nested_values import opened
 from trinamo.bugs.chaos.records.plans import Plan, Second
-from trinamo.bugs.chaos.records.runs import (
-    Abandoned,
-    Request,
-    Run,
-    Tree,
-    items_written,
-    rejected_sites,
-    written,
-)
+from trinamo.bugs.chaos.records.runs import Abandoned, Request, Run, items_written, rejected_sites, written
 
 COLLECTIONS_MAX: Final = 2  # of one item; each costs a run
 

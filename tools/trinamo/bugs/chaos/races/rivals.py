@@ -16,8 +16,9 @@ from typing import NamedTuple, Self
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.plans import Ask, Interfere, Perform, Plan, Steps
-from trinamo.bugs.chaos.records.runs import Address, Request, Row, Run, Tree
+from trinamo.bugs.chaos.records.runs import Address, Request, Row, Run
 from trinamo.model.requests.errors import ApiError
 
 

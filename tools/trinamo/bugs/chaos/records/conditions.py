@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from trinamo.access.accesses import Access
-from trinamo.bugs.chaos.records.runs import Tree
+from trinamo.base import Tree
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text
 

@@ -28,9 +28,10 @@ from trinamo.access.accesses import Access, Action
 from trinamo.access.expression_form import may_have_condition
 from trinamo.access.statements import attributes_of
 from trinamo.access.writes import assigned_values, updated_attributes, upper_bounds
+from trinamo.base import Tree
 from trinamo.bugs.chaos import hints
 from trinamo.bugs.chaos.records.conditions import holds_for
-from trinamo.bugs.chaos.records.runs import Request, Site, Tree
+from trinamo.bugs.chaos.records.runs import Request, Site
 from trinamo.bugs.chaos.records.writes import (
     compares_values,
     has_condition,

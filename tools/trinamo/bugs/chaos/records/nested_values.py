@@ -6,8 +6,8 @@ from typing import Any
 
 import orjson
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.facts import untyped
-from trinamo.bugs.chaos.records.runs import Tree
 
 
 def opened(value: Tree) -> Tree:

@@ -13,7 +13,8 @@ from typing import Final, Literal, NamedTuple, Protocol
 import attrs
 
 from trinamo.access.operations import Trait, row_of
-from trinamo.bugs.chaos.records.runs import Address, Answer, Request, Run, Site, Tree
+from trinamo.base import Tree
+from trinamo.bugs.chaos.records.runs import Address, Answer, Request, Run, Site
 from trinamo.faults.behaviors import RequestBehavior
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError

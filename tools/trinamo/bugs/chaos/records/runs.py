@@ -7,12 +7,13 @@ concurrent requests from different sites does not change it either.
 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import attrs
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.facts import shortened
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Result
@@ -22,7 +23,6 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import Item
 
-Tree = dict[str, Any]
 Answer = Tree | ApiError
 
 DELIVERY: Final = "stream records"

@@ -12,8 +12,8 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Final
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.records.facts import untyped
-from trinamo.bugs.chaos.records.runs import Tree
 
 ISO_YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
 

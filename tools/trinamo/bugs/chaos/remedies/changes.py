@@ -5,11 +5,12 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos import hints
 from trinamo.bugs.chaos.experiments import ExaminedCall
 from trinamo.bugs.chaos.records.arguments import scalars
 from trinamo.bugs.chaos.records.facts import untyped
-from trinamo.bugs.chaos.records.runs import ItemId, Row, Run, Tree
+from trinamo.bugs.chaos.records.runs import ItemId, Row, Run
 from trinamo.bugs.chaos.records.times import holds_a_time
 
 _SETS: Final = ("SS", "NS", "BS")

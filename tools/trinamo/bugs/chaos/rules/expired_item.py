@@ -19,6 +19,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.writes import attribute_of, condition_nodes
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.bugs.chaos.kinds import Explanation
 from trinamo.bugs.chaos.records.plans import (
@@ -27,15 +28,7 @@ from trinamo.bugs.chaos.records.plans import (
     Plan,
     Steps,
 )
-from trinamo.bugs.chaos.records.runs import (
-    UNFIT,
-    Abandoned,
-    Request,
-    Run,
-    Site,
-    Tree,
-    path_of,
-)
+from trinamo.bugs.chaos.records.runs import UNFIT, Abandoned, Request, Run, Site, path_of
 from trinamo.bugs.chaos.records.times import aged
 from trinamo.bugs.chaos.records.writes import only_delete, tested_attributes
 from trinamo.expressions import syntax

@@ -16,6 +16,7 @@ import orjson
 
 from trinamo.access.accesses import Action
 from trinamo.access.writes import is_relative, updated_attributes
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.bugs.chaos.kinds import GROWING_ITEM, Explanation
 from trinamo.bugs.chaos.outcomes.compare import Path
@@ -28,12 +29,7 @@ from trinamo.bugs.chaos.records.plans import (
     Plan,
     Steps,
 )
-from trinamo.bugs.chaos.records.runs import (
-    ItemId,
-    Request,
-    Run,
-    Tree,
-)
+from trinamo.bugs.chaos.records.runs import ItemId, Request, Run
 from trinamo.bugs.chaos.records.writes import locked_attributes, tested_attributes
 from trinamo.bugs.findings import fixes
 from trinamo.model.requests.limits import ITEM_SIZE_MAX

@@ -13,11 +13,12 @@ from typing import Final
 
 import attrs
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.bugs.chaos.kinds import Explanation
 from trinamo.bugs.chaos.records.facts import shortened
 from trinamo.bugs.chaos.records.plans import Perform, Plan, Steps
-from trinamo.bugs.chaos.records.runs import Request, Run, Site, Tree
+from trinamo.bugs.chaos.records.runs import Request, Run, Site
 from trinamo.bugs.findings import fixes
 
 INVALID: Final = "invalid_request"

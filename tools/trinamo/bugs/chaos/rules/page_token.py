@@ -13,11 +13,12 @@ from typing import Final
 import orjson
 
 from trinamo.access.pages import start_of
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.bugs.chaos.pages.paging import LastCursor, cursor_of, first_pages
 from trinamo.bugs.chaos.records.arguments import edit, places
 from trinamo.bugs.chaos.records.plans import Plan
-from trinamo.bugs.chaos.records.runs import Abandoned, Request, Tree
+from trinamo.bugs.chaos.records.runs import Abandoned, Request
 from trinamo.faults.behaviors import RequestBehavior
 
 ARGUMENTS_MAX: Final = 4  # the unset arguments that are tried; each costs a run or two

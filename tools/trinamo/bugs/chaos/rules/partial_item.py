@@ -17,10 +17,11 @@ import attrs
 from trinamo.access.accesses import Access, Action, table_of
 from trinamo.access.statements import attributes_of
 from trinamo.access.writes import is_relative, updated_attributes
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.bugs.chaos.kinds import Explanation
 from trinamo.bugs.chaos.records.plans import Interfere, Perform, Plan, Steps
-from trinamo.bugs.chaos.records.runs import Address, ItemId, Request, Row, Run, Tree
+from trinamo.bugs.chaos.records.runs import Address, ItemId, Request, Row, Run
 from trinamo.bugs.chaos.records.writes import has_condition
 
 PARTIAL_ITEM: Final = "partial_item"

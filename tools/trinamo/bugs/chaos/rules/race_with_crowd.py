@@ -16,6 +16,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.access.writes import is_relative
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.bugs.chaos.kinds import RACE
 from trinamo.bugs.chaos.pages.paging import Pages
@@ -23,7 +24,7 @@ from trinamo.bugs.chaos.pages.ranges import covers, reads_range
 from trinamo.bugs.chaos.races.locks import Locking, locking_of, versions_of
 from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
 from trinamo.bugs.chaos.records.plans import Plan
-from trinamo.bugs.chaos.records.runs import Request, Tree, path_of, written
+from trinamo.bugs.chaos.records.runs import Request, path_of, written
 from trinamo.bugs.chaos.records.writes import compares_values, has_condition
 
 STEPS: Final = 10**12

@@ -12,13 +12,14 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.bugs.chaos.kinds import RACE
 from trinamo.bugs.chaos.pages.fillers import varied
 from trinamo.bugs.chaos.races.locks import Locking, locking_of, may_compare_a_version
 from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
 from trinamo.bugs.chaos.races.soft_deletes import deletion_mark, lowered_as_soft_delete
-from trinamo.bugs.chaos.records.runs import Request, Run, Tree, items_written, path_of
+from trinamo.bugs.chaos.records.runs import Request, Run, items_written, path_of
 from trinamo.bugs.chaos.records.times import holds_a_time
 
 ATTRIBUTES_MAX: Final = 3  # that the rival edits in turn; each costs two runs

@@ -11,12 +11,13 @@ from typing import Final
 
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.writes import assigned_texts
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.bugs.chaos.kinds import RACE
 from trinamo.bugs.chaos.races.locks import Locking, locking_of
 from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
 from trinamo.bugs.chaos.records.facts import shortened
-from trinamo.bugs.chaos.records.runs import Request, Tree, written
+from trinamo.bugs.chaos.records.runs import Request, written
 from trinamo.bugs.chaos.records.times import holds_a_time
 from trinamo.bugs.chaos.records.writes import compares_values
 

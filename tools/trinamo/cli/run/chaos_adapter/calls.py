@@ -14,10 +14,10 @@ import attrs
 import click
 import trio
 
+from trinamo.base import Tree
 from trinamo.base.text import printable
 from trinamo.bugs.chaos.coverage import name_of
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import Tree
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.text import counted
 from trinamo.bugs.sources.sources import Sources

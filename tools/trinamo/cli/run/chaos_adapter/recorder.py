@@ -12,9 +12,9 @@ import attrs
 import click
 import orjson
 
+from trinamo.base import Tree
 from trinamo.base.text import printable
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import Tree
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.http.protocol import ApiRequest, Handle

@@ -13,10 +13,10 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from trinamo.base import NodeId, OperatingError
+from trinamo.base import NodeId, OperatingError, Tree
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
 from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRequest
 from trinamo.gateway.http.sigv4 import Credentials, Secret

@@ -1,6 +1,7 @@
 """The control requests for keys, acting principals and the least policy. A signer acts only within its account."""
 
-from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Signer, Tree
+from trinamo.base import Tree
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Signer
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest, JudgedRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.authorization.permissions import Permissions

@@ -11,10 +11,11 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
-from trinamo.server.layers.behaviors.engine import Downstream, Result, Tree, copied
+from trinamo.server.layers.behaviors.engine import Downstream, Result, copied
 from trinamo.server.layers.behaviors.memory import Memory
 from trinamo.server.layers.behaviors.schemas import Schemas, id_of
 from trinamo.server.layers.effects import perform_in_part

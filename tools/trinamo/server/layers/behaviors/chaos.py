@@ -15,6 +15,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of, writes_items
 from trinamo.access.operations import changes_tables
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.faults.behaviors import LAGS, PAGES, RequestBehavior
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.large_requests import run_in_turn
@@ -25,7 +26,7 @@ from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.behaviors import pages
 from trinamo.server.layers.behaviors.batches import Batches
-from trinamo.server.layers.behaviors.engine import Downstream, Result, Tree
+from trinamo.server.layers.behaviors.engine import Downstream, Result
 from trinamo.server.layers.behaviors.memory import Memory
 from trinamo.server.layers.behaviors.recent_writes import RecentWrites, Write
 from trinamo.server.layers.behaviors.schemas import Schemas, id_of, key_of

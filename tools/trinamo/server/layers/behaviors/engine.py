@@ -6,11 +6,10 @@ from typing import Any, NamedTuple
 import attrs
 import orjson
 
+from trinamo.base import Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.calls import call
-
-Tree = dict[str, Any]
 
 
 class Result(NamedTuple):

@@ -10,7 +10,8 @@ import orjson
 
 from trinamo.access.pages import count_of, has_cursor, limits_ending_at, reads_one_item
 from trinamo.access.schemas import TableSchema
-from trinamo.server.layers.behaviors.engine import Downstream, Result, Tree
+from trinamo.base import Tree
+from trinamo.server.layers.behaviors.engine import Downstream, Result
 from trinamo.server.layers.effects import limited
 
 

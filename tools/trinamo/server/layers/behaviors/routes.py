@@ -2,7 +2,8 @@
 
 from typing import Protocol, runtime_checkable
 
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.base import Tree
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
 from trinamo.server.layers.chain import Layers, Place
 
 

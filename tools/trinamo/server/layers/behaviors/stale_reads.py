@@ -11,11 +11,12 @@ from typing import Final
 
 from trinamo.access.accesses import Access
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.expressions import FILTER, KEY_CONDITION, PROJECTION, Condition, Projection
 from trinamo.expressions.plans import condition_plan, projection_plan
 from trinamo.model.values.items import Item, order
 from trinamo.model.values.validation import read_attributes
-from trinamo.server.layers.behaviors.engine import Downstream, Tree, copied
+from trinamo.server.layers.behaviors.engine import Downstream, copied
 from trinamo.server.layers.behaviors.recent_writes import Write
 from trinamo.server.layers.behaviors.schemas import id_of
 

@@ -13,7 +13,8 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from trinamo.access.pages import CURSORS
-from trinamo.bugs.chaos.records.runs import Answer, Tree
+from trinamo.base import Tree
+from trinamo.bugs.chaos.records.runs import Answer
 from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError

@@ -13,8 +13,8 @@ from typing import Any
 import attrs
 import trio
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Subject
-from trinamo.bugs.chaos.records.runs import Tree
 from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.behaviors.engine import can_be_copied

@@ -18,9 +18,10 @@ import trio
 
 from trinamo.access.pages import fixed_attributes, start_of
 from trinamo.access.schemas import TableSchema
+from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Subject
 from trinamo.bugs.chaos.records.results import Result
-from trinamo.bugs.chaos.records.runs import Answer, Changes, ItemId, Request, Row, Tree
+from trinamo.bugs.chaos.records.runs import Answer, Changes, ItemId, Request, Row
 from trinamo.bugs.chaos.rules.unprojected_attribute import surplus
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle

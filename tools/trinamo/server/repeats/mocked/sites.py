@@ -7,9 +7,10 @@ then runs these tests again, and the adapter offers their calls. A site that no 
 from collections.abc import Callable
 from typing import Any, Final
 
+from trinamo.base import Tree
 from trinamo.bugs.chaos.coverage import name_of
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import Site, Tree
+from trinamo.bugs.chaos.records.runs import Site
 from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import BadControlRequest

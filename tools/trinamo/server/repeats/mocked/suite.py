@@ -12,12 +12,13 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Access
+from trinamo.base import Tree
 from trinamo.bugs.chaos.coverage import Coverage, name_of
 from trinamo.bugs.chaos.deployment.audit import TABLE
 from trinamo.bugs.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.bugs.chaos.outcomes.evidence import finding_of
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import Request, Site, Tree
+from trinamo.bugs.chaos.records.runs import Request, Site
 from trinamo.bugs.chaos.rules import KINDS
 from trinamo.bugs.chaos.rules.invalid_request import INVALID
 from trinamo.bugs.chaos.rules.unprojected_attribute import UNPROJECTED, surplus

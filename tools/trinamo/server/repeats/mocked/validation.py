@@ -7,7 +7,8 @@ count if the test's data has caused it, and not the code: see `_ABOUT_VALUES` an
 import re
 from typing import Any, Final
 
-from trinamo.bugs.chaos.records.runs import Request, Tree
+from trinamo.base import Tree
+from trinamo.bugs.chaos.records.runs import Request
 from trinamo.gateway.operations.items import (
     batch_get_item,
     batch_write_item,

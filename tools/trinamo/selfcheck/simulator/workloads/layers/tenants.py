@@ -8,9 +8,9 @@ The table's own policy denies every delete. Whatever happens to the nodes and th
 
 import json
 from functools import partial
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final
 
-from trinamo.base import NodeId
+from trinamo.base import NodeId, Tree
 from trinamo.selfcheck.simulator.checks.errors import CONFLICT
 from trinamo.selfcheck.simulator.workloads.requests import Done, Refused, WorkloadContext
 from trinamo.selfcheck.simulator.workloads.workload import Workload, declare
@@ -25,8 +25,6 @@ _OWN_KEYS: Final = {
     "Condition": {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": "${aws:PrincipalTag/tenant}"}},
 }
 _DENIED: Final = "AccessDeniedException"
-
-Tree = dict[str, Any]
 
 
 class Tenants(Workload):
