@@ -7,7 +7,7 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from project.sources import ROOT
-from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.advice.findings import AdviceRule
 from trinamo.bugs.chaos.rules import KINDS
 
 OF_THE_REPOSITORY = re.compile(r"\bdocs/\w|\]\(\.\./|\b(ARCHITECTURE|CHANGELOG|CONTRIBUTING|rules)\.md")
@@ -18,7 +18,9 @@ def explained(topic):
 
 
 def test_every_rule_of_chaos_and_the_adviser_is_explained():
-    assert {*KINDS, *(rule.id for rule in Rule), "transact.py", "transact.mjs"} == set(output_of("explain"))
+    assert {*KINDS, *(rule.id for rule in AdviceRule), "transact.py", "transact.mjs"} == set(
+        output_of("explain")
+    )
     race = explained("race")
     assert race.startswith(f"# race\n\n{KINDS['race'].why}")
     assert "def reserve(" in race

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from console.user import HOME, User
-from trinamo.access.operations import ROWS, Effect
+from trinamo.access.operations import ROWS, OperationEffect
 from trinamo.console.pages import ASSETS
 
 # Runs `body` as the handler of a click on a button, and returns its error or "sent".
@@ -41,7 +41,9 @@ def test_only_the_gate_and_the_readers_reach_the_network():
 @pytest.mark.slow
 def test_the_readers_send_no_operation_that_may_write(browser, server):
     browser.open(f"{server.url}/#/cluster")
-    requests = [[name, {"Statement": "x"}] for name, row in ROWS.items() if row.effect is not Effect.NONE]
+    requests = [
+        [name, {"Statement": "x"}] for name, row in ROWS.items() if row.effect is not OperationEffect.NONE
+    ]
     reads = tuple(f"application-autoscaling:{verb}" for verb in ("Describe", "Get", "List"))
     requests = [each for each in requests if not each[0].startswith(reads)]
     statements = [

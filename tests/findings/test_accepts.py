@@ -2,7 +2,7 @@
 
 import pytest
 
-from trinamo.bugs.advice.findings import Rule, accepted_rules
+from trinamo.bugs.advice.findings import AdviceRule, accepted_rules
 from trinamo.bugs.sources.accepts import accepted_by_line
 
 
@@ -31,6 +31,6 @@ def test_comment_on_the_last_line_counts_for_the_statement(path, sign, end):
     assert accepted_by_line(path, text)[1] == {"race"}
 
 
-@pytest.mark.parametrize("rule", Rule)
+@pytest.mark.parametrize("rule", AdviceRule)
 def test_each_rule_of_the_adviser_is_accepted_by_its_id(rule):
     assert accepted_rules(accepted_by_line("a.py", f"send()  # advice: accept {rule.id}")[1]) == {rule.id}

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.advice.findings import AdviceRule
 from trinamo.bugs.chaos.rules import KINDS
 from trinamo.bugs.findings import fixes
 from trinamo.bugs.findings.model import Finding, Location
@@ -86,12 +86,12 @@ def test_a_finding_in_javascript_names_the_command_of_the_npm_package():
 
 
 def test_a_fix_is_short_and_names_no_file():
-    texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in Rule}
+    texts = {explanation.fix for explanation in KINDS.values()} | {rule.value.fix for rule in AdviceRule}
     texts |= {text for name, text in vars(fixes).items() if name.isupper()}
     assert [text for text in texts if text.count(". ") > 2 or len(text.split()) > 52 or "docs/" in text] == []
 
 
 def test_the_manual_has_one_section_for_each_kind():
     page = (Path(__file__).parents[2] / "docs/reference/rules.md").read_text(encoding="utf-8")
-    of_adviser = [rule.id for rule in Rule if KINDS.keys().isdisjoint(event_names(rule.id))]
+    of_adviser = [rule.id for rule in AdviceRule if KINDS.keys().isdisjoint(event_names(rule.id))]
     assert sorted(re.findall(r"(?m)^### (.*)", page)) == sorted([*KINDS, *of_adviser])

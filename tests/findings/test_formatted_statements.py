@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from trinamo.bugs.findings.baseline import Baseline, Entry
+from trinamo.bugs.findings.baseline import Baseline, KnownFinding
 from trinamo.bugs.findings.model import Finding, Location
 from trinamo.bugs.sources.sources import Sources
 
@@ -37,7 +37,7 @@ def findings(tmp_path):
 
 
 def known(recorded, later, *, is_old=False):
-    tree = json.loads(Baseline((Entry.of(each), True) for each in recorded).dump())
+    tree = json.loads(Baseline((KnownFinding.of(each), True) for each in recorded).dump())
     for entry in tree["findings"] if is_old else ():
         entry.pop("statement", None)
     baseline = Baseline.parse(json.dumps(tree))

@@ -18,7 +18,7 @@ from project import api_pages, fault_tools, topics, variables
 from project.api_pages import names
 from project.public_surface import control_routes
 from trinamo.base.commands import DELETED_BY_RESET, KEPT_BY_RESET
-from trinamo.bugs.advice.findings import Rule
+from trinamo.bugs.advice.findings import AdviceRule
 from trinamo.bugs.chaos.rules import KINDS
 from trinamo.bugs.findings.names import event_names
 from trinamo.cli.main import trinamo
@@ -184,7 +184,7 @@ def environment() -> Iterator[str]:
 
 
 def behaviors() -> Iterator[str]:
-    spellings = [*KNOWN, *ALIASES, *(rule.id for rule in Rule)]
+    spellings = [*KNOWN, *ALIASES, *(rule.id for rule in AdviceRule)]
     rows = []
     for kind, explanation in sorted(KINDS.items()):
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
@@ -194,7 +194,7 @@ def behaviors() -> Iterator[str]:
 
 def adviser() -> Iterator[str]:
     rows = []
-    for rule in Rule:
+    for rule in AdviceRule:
         kinds = names(each for each in event_names(rule.id) if each in KINDS)
         rows.append((f"`{rule.id}`", kinds, rule.value.when, rule.value.unless))
     yield table(("ID", "Same bug as", "Reported when", "Not reported when"), rows)

@@ -15,7 +15,7 @@ from trinamo.bugs.sources.sources import Sources
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
-from trinamo.server.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
+from trinamo.server.repeats.effects import SAME_KIND_MAX, EffectLog, ReportedEffect
 from trinamo.server.repeats.mocked.offers import MockedOffers
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.subjects import Subjects, with_sources
@@ -186,9 +186,13 @@ async def test_effects_are_checked_and_count_for_the_tests_of_their_suite(autoju
 def test_many_allowed_effects_do_not_crowd_out_another_one():
     log = EffectLog()
     log.add(
-        "a test", [*(Effect(f"writes to {each}", allowed=True) for each in range(99)), Effect("starts git")]
+        "a test",
+        [
+            *(ReportedEffect(f"writes to {each}", allowed=True) for each in range(99)),
+            ReportedEffect("starts git"),
+        ],
     )
-    assert (len(log.of("a test")), log.of("a test")[-1]) == (SAME_KIND_MAX + 1, Effect("starts git"))
+    assert (len(log.of("a test")), log.of("a test")[-1]) == (SAME_KIND_MAX + 1, ReportedEffect("starts git"))
 
 
 def test_the_header_says_that_effects_are_watched_and_that_a_lock_may_be_held():

@@ -3,7 +3,7 @@
 import pytest
 
 import trinamo.testing
-from trinamo.access.operations import Effect
+from trinamo.access.operations import OperationEffect
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.remote import Remote
@@ -89,15 +89,15 @@ def theirs(engine):
 
 
 def test_every_operation_is_a_read_or_a_creation_or_is_tried_here():
-    reads = {name for name in SERVICES if effect_of(name, {}) is Effect.NONE}
+    reads = {name for name in SERVICES if effect_of(name, {}) is OperationEffect.NONE}
     assert all(
         name.startswith(("Get", "BatchGet", "TransactGet", "Describe", "List", "Query", "S"))
         for name in reads
     )
-    creations = {name for name in SERVICES if effect_of(name, {}) is Effect.CREATION}
+    creations = {name for name in SERVICES if effect_of(name, {}) is OperationEffect.CREATION}
     assert reads | creations | {name for name, _ in TO_THEIRS + BEYOND} == SERVICES.keys()
     assert "StartBulkPutItems" not in reads
-    assert effect_of("AnOperationOfNextYear", {}) is Effect.BEYOND
+    assert effect_of("AnOperationOfNextYear", {}) is OperationEffect.BEYOND
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import OperationEffect, Trait, row_of
 from trinamo.base import ReadOnlyTree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.violations import not_one_action
@@ -71,7 +71,7 @@ _SINGLE: Final = {
     "UpdateItem": Action.UPDATE,
     "DeleteItem": Action.DELETE,
 }
-_OF_EFFECT: Final = {Effect.NONE: Action.DESCRIBE, Effect.CREATION: Action.CREATE}
+_OF_EFFECT: Final = {OperationEffect.NONE: Action.DESCRIBE, OperationEffect.CREATION: Action.CREATE}
 _IN_TRANSACTIONS: Final = {
     "TransactGetItems": (Action.GET,),
     "TransactWriteItems": (Action.CHECK, Action.DELETE, Action.PUT, Action.UPDATE),
@@ -147,7 +147,7 @@ def writes_items(parts: Sequence[Access]) -> bool:
 def _action_of(operation: str) -> Action:
     row = row_of(operation)
     if Trait.ITEMS in row.traits:
-        return _SINGLE.get(operation, Action.SELECT if row.effect is Effect.NONE else Action.UPDATE)
+        return _SINGLE.get(operation, Action.SELECT if row.effect is OperationEffect.NONE else Action.UPDATE)
     return _OF_EFFECT.get(row.effect, Action.CHANGE)
 
 

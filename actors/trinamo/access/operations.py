@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from trinamo.model.requests.operations import AUTO_SCALING_TARGETS
 
 
-class Effect(Enum):
+class OperationEffect(Enum):
     """What an operation can change."""
 
     NONE = auto()
@@ -41,12 +41,12 @@ class Trait(Flag):
 class Row(NamedTuple):
     """`member` names the resource. It is None if the operation has no resource, or if each of its parts names one."""
 
-    effect: Effect
+    effect: OperationEffect
     traits: Trait = Trait.NONE
     member: str | None = "TableName"
 
 
-_READ, _WRITE, _CREATE, _BEYOND = Effect
+_READ, _WRITE, _CREATE, _BEYOND = OperationEffect
 _ITEMS: Final = Trait.ITEMS
 _ONE_ITEM: Final = Trait.ITEMS | Trait.ONE_ITEM
 _STATEMENTS: Final = Trait.ITEMS | Trait.STATEMENTS
@@ -121,7 +121,7 @@ ROWS: Final[Mapping[str, Row]] = {
     **dict.fromkeys(AUTO_SCALING_TARGETS, Row(_BEYOND, member=None)),
 }
 
-_UNKNOWN: Final = Row(Effect.BEYOND)
+_UNKNOWN: Final = Row(OperationEffect.BEYOND)
 
 
 def row_of(operation: str) -> Row:
@@ -131,7 +131,7 @@ def row_of(operation: str) -> Row:
 def changes_tables(operation: str) -> bool:
     """Whether an operation may create or delete a table, or change its settings."""
     row = row_of(operation)
-    return row.effect is not Effect.NONE and Trait.ITEMS not in row.traits
+    return row.effect is not OperationEffect.NONE and Trait.ITEMS not in row.traits
 
 
 def operations_with(traits: Trait) -> frozenset[str]:

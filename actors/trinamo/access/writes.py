@@ -17,7 +17,7 @@ from trinamo.model.values.items import Item
 from trinamo.model.values.validation import read_attributes
 
 
-class Effect(NamedTuple):
+class ActionEffect(NamedTuple):
     """What one action of an update does. `value` is the operand, if it is a single value.
 
     `inside` is the rest of a path that leads into the attribute.
@@ -48,11 +48,11 @@ def _actions(part: Access) -> tuple[syntax.Action, ...]:
     return parse_update_text(text).actions if text else ()
 
 
-def effects_of(part: Access) -> list[Effect]:
+def effects_of(part: Access) -> list[ActionEffect]:
     return [_effect(action, part) for action in _actions(part)]
 
 
-def _effect(action: syntax.Action, part: Access) -> Effect:
+def _effect(action: syntax.Action, part: Access) -> ActionEffect:
     operand = action.operand
     found = [] if operand is None else nodes(operand)
     given = part.members.get("ExpressionAttributeValues") or {}
@@ -63,7 +63,7 @@ def _effect(action: syntax.Action, part: Access) -> Effect:
         for each in (action.path, *found)
         if isinstance(each, Path)
     ]
-    effect = Effect(attribute_of(action.path, part), "computes", None, tuple(paths[0][1:]))
+    effect = ActionEffect(attribute_of(action.path, part), "computes", None, tuple(paths[0][1:]))
     is_negative = any(str(each.get("N")).startswith("-") for each in values)
     reads_itself = paths[0] in paths[1:]
     if action.section in ("REMOVE", "DELETE"):

@@ -3,57 +3,57 @@
 import pytest
 
 from trinamo.testing.chaos_adapter.isolation.gate_rules import (
-    Effect,
+    ContactFacts,
+    ContactMaker,
     History,
     Phase,
-    Sender,
     needs_notice,
     permits,
 )
 
 REPEATED, MADE_UP = History(has_repeated=True), History(has_repeated=True, has_made_up=True)
 EFFECTS = {
-    "file": Effect(REPEATED),
-    "socket": Effect(REPEATED, uses_connection=True),
-    "application": Effect(REPEATED, in_code_under_test=True),
-    "before repeats": Effect(History(), uses_connection=True, in_code_under_test=True),
-    "deletion": Effect(REPEATED, in_code_under_test=True, releases=True),
-    "fixture": Effect(REPEATED, uses_connection=True, in_fixture=True),
-    "comment": Effect(REPEATED, uses_connection=True, is_allowed=True),
-    "flag": Effect(REPEATED, uses_connection=True, is_allowed=True, are_all_allowed=True),
-    "flag, made up": Effect(MADE_UP, uses_connection=True, is_allowed=True, are_all_allowed=True),
+    "file": ContactFacts(REPEATED),
+    "socket": ContactFacts(REPEATED, uses_connection=True),
+    "application": ContactFacts(REPEATED, in_code_under_test=True),
+    "before repeats": ContactFacts(History(), uses_connection=True, in_code_under_test=True),
+    "deletion": ContactFacts(REPEATED, in_code_under_test=True, releases=True),
+    "fixture": ContactFacts(REPEATED, uses_connection=True, in_fixture=True),
+    "comment": ContactFacts(REPEATED, uses_connection=True, is_allowed=True),
+    "flag": ContactFacts(REPEATED, uses_connection=True, is_allowed=True, are_all_allowed=True),
+    "flag, made up": ContactFacts(MADE_UP, uses_connection=True, is_allowed=True, are_all_allowed=True),
 }
 ANYTHING = set(EFFECTS)
 ALLOWED = {"comment", "flag", "flag, made up"}
 HARMLESS = {"file", "before repeats", *ALLOWED}
 TABLE = {
-    Sender.HOST: ANYTHING,
-    Sender.HOOK: ANYTHING,
-    Sender.PLUGIN_THREAD: ANYTHING,
-    Sender.FIXTURE_WITH_EFFECTS: ANYTHING,
-    Sender.CLEANUP: ANYTHING,
-    Sender.TEST: {"deletion", *HARMLESS},
-    Sender.PROJECT_THREAD: {"fixture", *HARMLESS},
-    Sender.REPORTER_THREAD: {"fixture", *HARMLESS},
-    Sender.LIBRARY_THREAD: {"flag"},
-    Sender.PLUGIN_EXIT_HANDLER: ANYTHING,
-    Sender.TEST_EXIT_HANDLER: ANYTHING,
-    Sender.OTHER_EXIT_HANDLER: {"deletion", *ALLOWED},
-    Sender.REPEAT_EXIT_HANDLER: set(),
+    ContactMaker.HOST: ANYTHING,
+    ContactMaker.HOOK: ANYTHING,
+    ContactMaker.PLUGIN_THREAD: ANYTHING,
+    ContactMaker.FIXTURE_WITH_EFFECTS: ANYTHING,
+    ContactMaker.CLEANUP: ANYTHING,
+    ContactMaker.TEST: {"deletion", *HARMLESS},
+    ContactMaker.PROJECT_THREAD: {"fixture", *HARMLESS},
+    ContactMaker.REPORTER_THREAD: {"fixture", *HARMLESS},
+    ContactMaker.LIBRARY_THREAD: {"flag"},
+    ContactMaker.PLUGIN_EXIT_HANDLER: ANYTHING,
+    ContactMaker.TEST_EXIT_HANDLER: ANYTHING,
+    ContactMaker.OTHER_EXIT_HANDLER: {"deletion", *ALLOWED},
+    ContactMaker.REPEAT_EXIT_HANDLER: set(),
 }
-AFTER_TESTS = TABLE | {Sender.REPORTER_THREAD: ANYTHING}
+AFTER_TESTS = TABLE | {ContactMaker.REPORTER_THREAD: ANYTHING}
 
 
 def permitted(phase, sender):
     return {name for name, effect in EFFECTS.items() if permits(phase, sender, effect)}
 
 
-@pytest.mark.parametrize("sender", Sender)
+@pytest.mark.parametrize("sender", ContactMaker)
 def test_the_open_gate_stops_nothing(sender):
     assert permitted(Phase.OPEN, sender) == ANYTHING
 
 
-@pytest.mark.parametrize("sender", Sender)
+@pytest.mark.parametrize("sender", ContactMaker)
 def test_the_closed_gate_permits_only_the_row_of_the_sender(sender):
     assert permitted(Phase.HIDDEN, sender) == TABLE[sender]
     for phase in set(Phase) - {Phase.OPEN, Phase.HIDDEN}:
@@ -63,13 +63,13 @@ def test_the_closed_gate_permits_only_the_row_of_the_sender(sender):
 @pytest.mark.parametrize(
     ("phase", "sender", "expected"),
     [
-        (Phase.HIDDEN, Sender.CLEANUP, {"socket", "application", "fixture"}),
-        (Phase.REPORTING, Sender.REPORTER_THREAD, {"socket", "application", "fixture"}),
-        (Phase.EXITING, Sender.TEST_EXIT_HANDLER, {"socket", "application", "fixture"}),
-        (Phase.REPORTING, Sender.HOOK, {"application"}),
-        (Phase.HIDDEN, Sender.HOOK, set()),
-        (Phase.HIDDEN, Sender.REPORTER_THREAD, set()),
-        (Phase.EXITING, Sender.PLUGIN_EXIT_HANDLER, set()),
+        (Phase.HIDDEN, ContactMaker.CLEANUP, {"socket", "application", "fixture"}),
+        (Phase.REPORTING, ContactMaker.REPORTER_THREAD, {"socket", "application", "fixture"}),
+        (Phase.EXITING, ContactMaker.TEST_EXIT_HANDLER, {"socket", "application", "fixture"}),
+        (Phase.REPORTING, ContactMaker.HOOK, {"application"}),
+        (Phase.HIDDEN, ContactMaker.HOOK, set()),
+        (Phase.HIDDEN, ContactMaker.REPORTER_THREAD, set()),
+        (Phase.EXITING, ContactMaker.PLUGIN_EXIT_HANDLER, set()),
     ],
 )
 def test_a_possible_flush_by_test_code_gets_a_notice(phase, sender, expected):

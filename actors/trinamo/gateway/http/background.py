@@ -11,7 +11,7 @@ Any client can use that URL, so it has an effect only in two cases. Otherwise th
 from collections.abc import Callable
 from typing import Final
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import OperationEffect, Trait, row_of
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.web_pages import is_own_page
@@ -29,6 +29,8 @@ def is_background(request: HttpRequest, asked: ApiRequest, is_operator: IsOperat
     if is_own_page(request):
         operation = asked.operation
         row = row_of(operation)
-        reads = row.effect is Effect.NONE or (operation in AUTO_SCALING_TARGETS and "Describe" in operation)
+        reads = row.effect is OperationEffect.NONE or (
+            operation in AUTO_SCALING_TARGETS and "Describe" in operation
+        )
         return reads and Trait.ITEMS not in row.traits
     return is_operator is not None and is_operator(request, asked)

@@ -7,7 +7,7 @@ from typing import Any, Final
 from trinamo.bugs.advice.distribution import HotKeys, IndexUses, unread_indexes
 from trinamo.bugs.advice.exchanges import SeenExchange
 from trinamo.bugs.advice.expiry import Expiry
-from trinamo.bugs.advice.findings import FINDINGS_MAX, Cause, Finding, Report, merged
+from trinamo.bugs.advice.findings import FINDINGS_MAX, AdviceFinding, OnFinding, SharedCause, merged
 from trinamo.bugs.advice.follow_ups import FollowUps
 from trinamo.bugs.advice.growth import Growth
 from trinamo.bugs.advice.races import Races
@@ -21,7 +21,7 @@ TESTS_MAX: Final = 256  # that run at once: as many as a server has sandboxes
 class _Test:
     """The rules with what they remember of one test."""
 
-    def __init__(self, report: Report, prices: Prices) -> None:
+    def __init__(self, report: OnFinding, prices: Prices) -> None:
         self.follow_ups = FollowUps(report)
         self.repeats = Repeats(report)
         self.races = Races(report)
@@ -35,7 +35,7 @@ class _Test:
             HotKeys(report),
         )
 
-    def pending(self, now: float) -> Iterator[Finding]:
+    def pending(self, now: float) -> Iterator[AdviceFinding]:
         """Yield the findings that a later request could still take back."""
         yield from self.follow_ups.overdue(now)
         yield from self.races.suspected()
@@ -50,7 +50,7 @@ class Adviser:
     def __init__(self, prices: Prices, tests_max: int = TESTS_MAX) -> None:
         self._prices = prices
         self._tests_max = tests_max
-        self._findings: dict[Cause, Finding] = {}
+        self._findings: dict[SharedCause, AdviceFinding] = {}
         self._dropped = 0
         self._large = 0
         self._requests = 0
@@ -85,7 +85,7 @@ class Adviser:
         for finding in self._tests.pop(key).pending(math.inf):
             self._add(finding)
 
-    def _add(self, finding: Finding) -> None:
+    def _add(self, finding: AdviceFinding) -> None:
         if finding.is_accepted:
             return
         cause = finding.cause

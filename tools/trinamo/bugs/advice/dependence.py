@@ -8,7 +8,7 @@ from decimal import Decimal
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from trinamo.access.writes import Effect
+from trinamo.access.writes import ActionEffect
 from trinamo.base import Tree
 from trinamo.bugs.findings.senders import Sender
 
@@ -41,7 +41,7 @@ class Dependence(Enum):
     """The old value has allowed the change. Example: `ADD stock :minus_one` after a look at the stock, or a flag that flips."""
 
 
-def dependence_of(effect: Effect, read: Read) -> Dependence:
+def dependence_of(effect: ActionEffect, read: Read) -> Dependence:
     """Judge what an update does to one attribute."""
     old = (read.item or {}).get(effect.attribute)
     if old is None:
@@ -53,7 +53,7 @@ def dependence_of(effect: Effect, read: Read) -> Dependence:
     return Dependence.NONE
 
 
-def _of_addition(effect: Effect, read: Read) -> Dependence:
+def _of_addition(effect: ActionEffect, read: Read) -> Dependence:
     """The addition is atomic, but a check before it is not. A counter that only rises has a limit only if it is read with care."""
     was_checked = effect.subtracts or read.is_consistent
     return Dependence.PERMITTED if read.is_by_key and was_checked else Dependence.NONE

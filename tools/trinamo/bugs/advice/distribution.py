@@ -9,7 +9,7 @@ import attrs
 from trinamo.access.accesses import Action
 from trinamo.access.writes import effects_of
 from trinamo.bugs.advice.exchanges import ItemAccess, SeenExchange, shown
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule, money
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent, money
 from trinamo.bugs.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
@@ -23,7 +23,7 @@ INDEX_WRITES_MIN: Final = 100
 class HotKeys:
     """Counts the partition keys of each table's last requests."""
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._counts: Recent[TableAddress, Counter[int]] = Recent()
 
@@ -41,7 +41,9 @@ class HotKeys:
                     f"if these are writes to one item, the table is throttled above {1000 * total / count:,.0f} "
                     "requests per second"
                 )
-                self._report(Finding(Rule.HOT_KEY, address, name, exchange.sender, evidence, cost))
+                self._report(
+                    AdviceFinding(AdviceRule.HOT_KEY, address, name, exchange.sender, evidence, cost)
+                )
                 self._counts.pop(address)
             elif total >= 2 * WINDOW:
                 self._counts.pop(address)
@@ -86,7 +88,7 @@ def _written_attributes(access: ItemAccess) -> set[str]:
     return set(access.attributes) if access.action is Action.PUT else set()
 
 
-def unread_indexes(counts: Iterable[list[Any]], prices: Prices) -> Iterator[Finding]:
+def unread_indexes(counts: Iterable[list[Any]], prices: Prices) -> Iterator[AdviceFinding]:
     price = money(prices.standard.write_units_million, prices)
     uses: dict[tuple[TableAddress, str], _IndexUse] = {}
     for *table, index, writes, reads in counts:
@@ -96,4 +98,4 @@ def unread_indexes(counts: Iterable[list[Any]], prices: Prices) -> Iterator[Find
         if use.writes >= INDEX_WRITES_MIN and not use.reads:
             evidence = f"{use.writes:,} writes had the key of {index}, and no request read it"
             cost = f"at least {price} per million index writes, plus storage"
-            yield Finding(Rule.UNREAD_INDEX, address, index, Sender(), evidence, cost)
+            yield AdviceFinding(AdviceRule.UNREAD_INDEX, address, index, Sender(), evidence, cost)

@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from trinamo.access.accesses import Action
 from trinamo.access.writes import item_after
 from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, as_json, shown
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.findings.ttl_values import ttl_mistake
 
@@ -22,7 +22,7 @@ class _Expired(NamedTuple):
 class Expiry:
     """Judges each write by itself, and by an expired item that its call has read."""
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._expired: Recent[Hashable, _Expired] = Recent()
 
@@ -52,7 +52,9 @@ class Expiry:
             item_after(access.part, None) or ()
         ):
             evidence = f"{expired.evidence}, and {exchange.operation} then changed it without renewing it"
-            self._report(Finding(Rule.EXPIRED_ITEM, access.table.address, "", expired.sender, evidence))
+            self._report(
+                AdviceFinding(AdviceRule.EXPIRED_ITEM, access.table.address, "", expired.sender, evidence)
+            )
 
     def _check_unit(self, exchange: SeenExchange, access: ItemAccess) -> None:
         name = access.table.expiry
@@ -62,4 +64,6 @@ class Expiry:
         if (kind := ttl_mistake(value)) is None:
             return
         evidence = f"{name} of {access.shown_key} is {kind}: {shown(as_json(value).decode())}"
-        self._report(Finding(Rule.NEVER_EXPIRES, access.table.address, kind, exchange.sender, evidence))
+        self._report(
+            AdviceFinding(AdviceRule.NEVER_EXPIRES, access.table.address, kind, exchange.sender, evidence)
+        )

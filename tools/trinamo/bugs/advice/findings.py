@@ -33,7 +33,7 @@ class Wording(NamedTuple):
     unless: str = ""
 
 
-class Rule(Enum):
+class AdviceRule(Enum):
     """What the adviser looks for. The rules that find wrong results come before those that find waste."""
 
     UNREAD_PAGE = Wording(
@@ -135,10 +135,10 @@ def accepted_rules(names: Iterable[str]) -> frozenset[str]:
     accepted = {each for name in names for each in event_names(name)}
     if not accepted:
         return frozenset()
-    return frozenset(rule.id for rule in Rule if accepted.intersection(event_names(rule.id)))
+    return frozenset(rule.id for rule in AdviceRule if accepted.intersection(event_names(rule.id)))
 
 
-class Cause(NamedTuple):
+class SharedCause(NamedTuple):
     """Occurrences with one cause are one finding, which has the evidence of the first.
 
     occurrences                                                outcome
@@ -154,7 +154,7 @@ class Cause(NamedTuple):
     related: tuple[str, ...]
 
     @classmethod
-    def of(cls, tree: dict[str, Any]) -> "Cause":
+    def of(cls, tree: dict[str, Any]) -> "SharedCause":
         """Take the `tree` of a finding."""
         table = TableAddress(tree["account"], tree["region"], tree["table"])
         source, *_ = tree["sources"] or [{"lines": (), "related": ()}]
@@ -170,10 +170,10 @@ def _outside_tests(lines: Iterable[Location]) -> tuple[str, ...]:
 
 
 @attrs.frozen
-class Finding:
+class AdviceFinding:
     """`subject` tells findings of one rule and table apart, such as two expressions. `times` counts its occurrences."""
 
-    rule: Rule
+    rule: AdviceRule
     table: TableAddress
     subject: str
     sender: Sender
@@ -182,7 +182,7 @@ class Finding:
     times: int = 1
     related: tuple[Sender, ...] = ()
     """The senders of the other requests involved, such as the read before a write."""
-    later: tuple["Finding", ...] = ()
+    later: tuple["AdviceFinding", ...] = ()
     """Further occurrences, one for each other test, or other line of a test."""
     steps: tuple[RaceStep, ...] = ()
     latest: tuple[RequestReference, ...] = ()
@@ -194,12 +194,12 @@ class Finding:
         return tuple(dict.fromkeys(each.request for each in senders if each.request is not None))
 
     @property
-    def cause(self) -> Cause:
+    def cause(self) -> SharedCause:
         stack = _outside_tests(self.sender.lines) or (self.sender.line,)
         related = _outside_tests(line for each in self.related for line in each.lines)
-        return Cause(self.rule.id, self.table, self.subject, stack, related)
+        return SharedCause(self.rule.id, self.table, self.subject, stack, related)
 
-    def seen_again(self, other: "Finding") -> "Finding":
+    def seen_again(self, other: "AdviceFinding") -> "AdviceFinding":
         """Count another occurrence of the same cause. A loop in one test adds no source."""
         is_new = len(self.later) < SOURCES_MAX and all(
             each._origin != other._origin for each in (self, *self.later)
@@ -225,11 +225,11 @@ class Finding:
     @property
     def kind(self) -> str:
         """The name that chaos and faults have for this bug too."""
-        if self.rule is Rule.DROPPED_UNPROCESSED and self.subject == "BatchGetItem":
+        if self.rule is AdviceRule.DROPPED_UNPROCESSED and self.subject == "BatchGetItem":
             return "unprocessed_keys"
         [name, *_] = event_names(self.rule.id)
         has_other_name = name != self.rule.name.lower()  # such as `race` for `read-then-write`
-        has_same_name = self.rule in (Rule.EXPIRED_ITEM, Rule.GROWING_ITEM)
+        has_same_name = self.rule in (AdviceRule.EXPIRED_ITEM, AdviceRule.GROWING_ITEM)
         return name if has_other_name or has_same_name else self.rule.id  # chaos knows nothing like `hot-key`
 
     def tree(self) -> dict[str, Any]:
@@ -256,19 +256,19 @@ class Finding:
         }
 
 
-Report = Callable[[Finding], None]
+OnFinding = Callable[[AdviceFinding], None]
 
 
 def merged(findings: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return findings with one entry for each cause, in the order of their rules. The first has the evidence."""
-    found: dict[Cause, dict[str, Any]] = {}
+    found: dict[SharedCause, dict[str, Any]] = {}
     for each in findings:
-        cause = Cause.of(each)
+        cause = SharedCause.of(each)
         if (known := found.get(cause)) is not None:
             found[cause] = known | {name: known[name] + each[name] for name in ("times", "sources")}
         else:
             found[cause] = each
-    order = [rule.id for rule in Rule]
+    order = [rule.id for rule in AdviceRule]
     return sorted(found.values(), key=lambda each: order.index(each["rule"]))
 
 

@@ -10,7 +10,7 @@ from trinamo.access.accesses import Action
 from trinamo.access.pages import changed_member, reads_one_item
 from trinamo.base import Tree
 from trinamo.bugs.advice.exchanges import SeenExchange, TableFacts, as_json, shown, text_of
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent
 
 PATIENCE_S: Final = 10.0  # a program may work on a page, or back off
 PAGES_MAX: Final = 64  # requests of up to 128 KB
@@ -18,13 +18,13 @@ PAGES_MAX: Final = 64  # requests of up to 128 KB
 
 class _Debt(NamedTuple):
     since: float
-    finding: Finding
+    finding: AdviceFinding
 
 
 class FollowUps:
     """Remembers the answers that no request has followed up yet."""
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._debts: Recent[Hashable, _Debt] = Recent()
         self._pages: Recent[Hashable, Tree] = Recent(PAGES_MAX)  # the requests, by call and cursor
@@ -39,7 +39,9 @@ class FollowUps:
     def _wrong_page(self, exchange: SeenExchange, table: TableFacts, what: str) -> None:
         evidence = f"{exchange.operation} with the LastEvaluatedKey of an earlier page {what}"
         self._report(
-            Finding(Rule.WRONG_NEXT_PAGE, table.address, exchange.operation, exchange.sender, evidence)
+            AdviceFinding(
+                AdviceRule.WRONG_NEXT_PAGE, table.address, exchange.operation, exchange.sender, evidence
+            )
         )
 
     def see(self, exchange: SeenExchange) -> None:
@@ -54,8 +56,8 @@ class FollowUps:
                     f"{exchange.operation} left {len(accesses)} of {len(exchange.items)} items unprocessed,"
                     f" and {access.shown_key} was not sent again"
                 )
-                finding = Finding(
-                    Rule.DROPPED_UNPROCESSED,
+                finding = AdviceFinding(
+                    AdviceRule.DROPPED_UNPROCESSED,
                     access.table.address,
                     exchange.operation,
                     exchange.sender,
@@ -93,8 +95,8 @@ class FollowUps:
             )
         else:
             return  # the program has asked for some items only
-        finding = Finding(
-            Rule.UNREAD_PAGE,
+        finding = AdviceFinding(
+            AdviceRule.UNREAD_PAGE,
             table.address,
             exchange.operation,
             exchange.sender,
@@ -102,5 +104,5 @@ class FollowUps:
         )
         self._debts.set(position(answer["LastEvaluatedKey"]), _Debt(exchange.ended, finding))
 
-    def overdue(self, now: float) -> Iterator[Finding]:
+    def overdue(self, now: float) -> Iterator[AdviceFinding]:
         return (debt.finding for debt in self._debts.entries.values() if now - debt.since >= PATIENCE_S)

@@ -6,9 +6,9 @@ It reports an item that `GROWTHS_MIN` writes have made larger. A test makes only
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.access.writes import Effect, attribute_of, condition_nodes, effects_of
+from trinamo.access.writes import ActionEffect, attribute_of, condition_nodes, effects_of
 from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent
 from trinamo.expressions.syntax import FunctionCall, Path
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import item_size, value_size
@@ -28,7 +28,7 @@ class _Streak(NamedTuple):
 class Growth:
     """Judges the writes of one test."""
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._streaks: Recent[ItemName, _Streak] = Recent()
 
@@ -40,7 +40,7 @@ class Growth:
             effects = effects_of(access.part) if access.action is Action.UPDATE else []
             self._count(exchange, access, effects)
 
-    def _count(self, exchange: SeenExchange, access: ItemAccess, effects: list[Effect]) -> None:
+    def _count(self, exchange: SeenExchange, access: ItemAccess, effects: list[ActionEffect]) -> None:
         before = self._streaks.get(access.item_id) or _Streak()
         if access.action is Action.PUT:
             size = item_size(dict(access.attributes))
@@ -69,7 +69,9 @@ class Growth:
             f"without a limit, the item would reach 400 KB after about {ITEM_SIZE_MAX / max(size, 1):,.0f} such "
             "writes, and the last writes would consume 400 units each"
         )
-        self._report(Finding(Rule.GROWING_ITEM, access.table.address, "", exchange.sender, evidence, cost))
+        self._report(
+            AdviceFinding(AdviceRule.GROWING_ITEM, access.table.address, "", exchange.sender, evidence, cost)
+        )
 
 
 def _measured(access: ItemAccess) -> set[str]:

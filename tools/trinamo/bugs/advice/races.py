@@ -21,7 +21,7 @@ from trinamo.access.writes import effects_of, holds, item_after
 from trinamo.base import Tree
 from trinamo.bugs.advice.dependence import Dependence, Read, dependence_of
 from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, item_id_of
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent
 from trinamo.bugs.advice.guards import Claim, Guard, generated_parts, guard_of, words_of
 from trinamo.bugs.advice.interleavings import Sent, lagging_index, lost_update, outdated_check
 from trinamo.bugs.findings.senders import Sender
@@ -56,7 +56,7 @@ class _CallState:
 class _Suspicion(NamedTuple):
     """A finding that stands unless one of the earlier claims of its call turns out to be a lock."""
 
-    finding: Finding
+    finding: AdviceFinding
     claims: tuple[Claim, ...]
 
     @property
@@ -71,7 +71,7 @@ class Races:
     before the write.
     """
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._reads: Recent[tuple[Hashable, ItemName], Read] = Recent(ITEMS_MAX)
         self._claims: Recent[ItemName, Claim] = Recent(ITEMS_MAX)
@@ -92,7 +92,7 @@ class Races:
         elif exchange.sender.scope is not None and _reads_gsi(exchange.table, exchange.request):
             _note_check(exchange, self._last)
 
-    def suspected(self) -> Iterator[Finding]:
+    def suspected(self) -> Iterator[AdviceFinding]:
         """Yield the findings that the release of a lock could still take back."""
         return (each.finding for each in self._suspicions if each.stands)
 
@@ -140,7 +140,7 @@ class Races:
         else:
             call.has_lock = True
 
-    def _add(self, finding: Finding, call: _CallState) -> None:
+    def _add(self, finding: AdviceFinding, call: _CallState) -> None:
         if any(finding.rule.id in each.accepted for each in finding.related):
             return  # an accept comment may be at either request
         if not call.claims:
@@ -153,7 +153,7 @@ class Races:
 
 def _races_of(
     exchange: SeenExchange, access: ItemAccess, read: Read | None, call: _CallState
-) -> list[Finding]:
+) -> list[AdviceFinding]:
     if read is not None and (lost := _lost_update(exchange, access, read)) is not None:
         return [lost]
     # If a Query has returned the item, the call works through a list, and has checked nothing.
@@ -164,7 +164,7 @@ def _races_of(
     return [_failed_check(exchange, access, each) for each in call.ranges if _enters(each, access, before)]
 
 
-def _lost_update(exchange: SeenExchange, access: ItemAccess, read: Read) -> Finding | None:
+def _lost_update(exchange: SeenExchange, access: ItemAccess, read: Read) -> AdviceFinding | None:
     """Return a finding if the write replaces what was read."""
     if access.action is Action.PUT:
         subject = "no item" if read.item is None else "the item"
@@ -177,8 +177,8 @@ def _lost_update(exchange: SeenExchange, access: ItemAccess, read: Read) -> Find
         subject, verb = effect.attribute, "set" if effect.how == "sets" else "changed"
         what = f"read {subject} of {access.shown_key}, and {exchange.operation} then {verb} it"
     sent = Sent(read.operation, read.sender), Sent(exchange.operation, exchange.sender)
-    return Finding(
-        Rule.READ_THEN_WRITE,
+    return AdviceFinding(
+        AdviceRule.READ_THEN_WRITE,
         access.table.address,
         subject,
         exchange.sender,
@@ -195,7 +195,7 @@ def _enters(checked: _Range, access: ItemAccess, before: Tree | None) -> bool:
     return _covers(checked, item_after(access.part, before))
 
 
-def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -> Finding:
+def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -> AdviceFinding:
     """No condition can repair the check of a GSI, so that finding names the read. The other names the write."""
     table, key, writer = access.table.address, access.shown_key, exchange.sender
     wrote = f"{exchange.operation}{_at(writer)} then wrote {key}, which it would find"
@@ -204,13 +204,13 @@ def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -
         index = checked.request["IndexName"]
         evidence = f"{checked.operation} checked the GSI {index}, and {wrote}"
         steps = lagging_index(*sent, key, index)
-        return Finding(
-            Rule.INDEX_AS_GUARD, table, index, checked.sender, evidence, related=(writer,), steps=steps
+        return AdviceFinding(
+            AdviceRule.INDEX_AS_GUARD, table, index, checked.sender, evidence, related=(writer,), steps=steps
         )
     evidence = f"{checked.operation}{_at(checked.sender)} checked which items exist, and {wrote}"
     steps = outdated_check(*sent, key)
-    return Finding(
-        Rule.READ_THEN_WRITE, table, "a range", writer, evidence, related=(checked.sender,), steps=steps
+    return AdviceFinding(
+        AdviceRule.READ_THEN_WRITE, table, "a range", writer, evidence, related=(checked.sender,), steps=steps
     )
 
 

@@ -9,7 +9,7 @@ import attrs
 from trinamo.access.expression_form import quoted
 from trinamo.access.pages import equated
 from trinamo.bugs.advice.exchanges import ItemName, SeenExchange, TableFacts, as_json, shown
-from trinamo.bugs.advice.findings import Finding, Report, Rule, money
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, money
 from trinamo.bugs.findings.senders import Sender
 from trinamo.model.requests.capacity import read_units
 from trinamo.model.values.sizes import item_size
@@ -36,7 +36,7 @@ class _Gets:
 class Reads:
     """Judges each page by itself, and a GetItem by those just before it."""
 
-    def __init__(self, report: Report, prices: Prices) -> None:
+    def __init__(self, report: OnFinding, prices: Prices) -> None:
         self._report = report
         self._prices = prices
         self._gets: _Gets | None = None
@@ -64,7 +64,11 @@ class Reads:
                     f"{GETS_MIN} or more GetItems of different items, each sent after the previous response"
                 )
                 cost = "a round trip for each item"
-                self._report(Finding(Rule.GETS_FOR_BATCH, table.address, "", exchange.sender, evidence, cost))
+                self._report(
+                    AdviceFinding(
+                        AdviceRule.GETS_FOR_BATCH, table.address, "", exchange.sender, evidence, cost
+                    )
+                )
 
     def _see_page(self, exchange: SeenExchange, table: TableFacts) -> None:
         request, answer = exchange.request, exchange.answer
@@ -73,15 +77,17 @@ class Reads:
         filter_ = shown(quoted(part, "FilterExpression"))
         counts = f"read {scanned:,} items and kept {kept:,}"
         if exchange.operation == "Scan" and (better := _source_for_query(part.members, answer, table)):
-            rule, subject = Rule.SCAN_FOR_QUERY, better
+            rule, subject = AdviceRule.SCAN_FOR_QUERY, better
             evidence = f"the filter compares {better}; the Scan {counts}"
         elif scanned >= SCANNED_MIN and kept <= KEPT_SHARE_MAX * scanned:
-            rule, subject = Rule.WASTEFUL_FILTER, filter_
+            rule, subject = AdviceRule.WASTEFUL_FILTER, filter_
             evidence = f"{exchange.operation} with the filter {_with_names(filter_, request)} {counts}"
         else:
             return
         self._report(
-            Finding(rule, table.address, subject, exchange.sender, evidence, self._waste(exchange, table))
+            AdviceFinding(
+                rule, table.address, subject, exchange.sender, evidence, self._waste(exchange, table)
+            )
         )
 
     def _waste(self, exchange: SeenExchange, table: TableFacts) -> str | None:

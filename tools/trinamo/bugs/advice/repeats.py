@@ -14,7 +14,7 @@ from trinamo.access.expression_form import quoted
 from trinamo.access.writes import effects_of, fails_when_repeated, item_after
 from trinamo.base import Tree
 from trinamo.bugs.advice.exchanges import ItemAccess, ItemName, SeenExchange, shown
-from trinamo.bugs.advice.findings import Finding, Recent, Report, Rule
+from trinamo.bugs.advice.findings import AdviceFinding, AdviceRule, OnFinding, Recent
 
 DOUBTS_MAX: Final = 64  # whole items
 
@@ -32,7 +32,7 @@ class _Doubt:
 class Repeats:
     """Judges each write by itself, and by the failed writes of its call."""
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: OnFinding) -> None:
         self._report = report
         self._doubts: Recent[tuple[Hashable, ItemName], _Doubt] = Recent(DOUBTS_MAX)
 
@@ -70,7 +70,9 @@ class Repeats:
                 f"{exchange.operation} of {access.shown_key} took effect, but its response was lost;"
                 " the call read the item again, and changed it a second time"
             )
-            self._report(Finding(Rule.APPLIED_TWICE, access.table.address, "", exchange.sender, evidence))
+            self._report(
+                AdviceFinding(AdviceRule.APPLIED_TWICE, access.table.address, "", exchange.sender, evidence)
+            )
 
     def _check_update(self, exchange: SeenExchange, access: ItemAccess) -> None:
         effects = effects_of(access.part)
@@ -82,5 +84,7 @@ class Repeats:
             f"{exchange.operation} {relative.how} {relative.attribute} of {access.shown_key}: {expression}"
         )
         self._report(
-            Finding(Rule.APPLIED_TWICE, access.table.address, relative.attribute, exchange.sender, evidence)
+            AdviceFinding(
+                AdviceRule.APPLIED_TWICE, access.table.address, relative.attribute, exchange.sender, evidence
+            )
         )

@@ -4,14 +4,14 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-Step = Callable[[], object]
+Retraction = Callable[[], object]
 
 
 class Retractions:
     """The logs of the open blocks. Without such a block, nothing is kept."""
 
     def __init__(self) -> None:
-        self._logs: dict[object, list[Step]] = {}
+        self._logs: dict[object, list[Retraction]] = {}
 
     def add(self, step: Callable[..., object], *arguments: object) -> None:
         """Take the call that reverses a change."""
@@ -21,7 +21,7 @@ class Retractions:
     @contextmanager
     def logging(self) -> Iterator[Callable[[], None]]:
         """Yield a function that reverses the changes of this block, the latest first."""
-        log: list[Step] = []
+        log: list[Retraction] = []
 
         def retract() -> None:
             while log:

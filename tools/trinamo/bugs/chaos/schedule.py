@@ -14,7 +14,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import OperationEffect, Trait, row_of
 from trinamo.bugs.chaos import hints
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Verdict
 from trinamo.bugs.chaos.kinds import HOLDS_LOCK_ITEM, MAY_HOLD_LOCK, RACE
@@ -104,7 +104,7 @@ def _without_cached(original: Sequence[Request], repeated: Sequence[Request]) ->
 def _only_describes(request: Request) -> bool:
     """Whether a request neither changes anything nor touches items, as DescribeTable does."""
     row = row_of(request.operation)
-    return row.effect is Effect.NONE and row.traits is Trait.NONE
+    return row.effect is OperationEffect.NONE and row.traits is Trait.NONE
 
 
 def checks_of(call: ExaminedCall) -> Iterator[Check]:

@@ -30,7 +30,7 @@ import attrs
 from trinamo.base.nesting import TooDeep, load_json
 from trinamo.bugs.findings.blame import (
     READS,
-    Stack,
+    StackLines,
     depth_of,
     earlier_depths,
     family_of,
@@ -79,7 +79,7 @@ class Identity(NamedTuple):
         return cls(finding.table, "", "", 0, finding.id, "")
 
     @classmethod
-    def at(cls, stack: Stack, kind: str) -> Self:
+    def at(cls, stack: StackLines, kind: str) -> Self:
         line, *callers = stack
         caller = _function_of(callers[0]) if callers and not callers[0].in_test else ""
         code = " ".join(line.code.split())
@@ -98,7 +98,7 @@ class Identity(NamedTuple):
         return is_same_line and has_caller and _is_same_path(self.path, found.path)
 
 
-class Entry(NamedTuple):
+class KnownFinding(NamedTuple):
     """One known finding in a baseline."""
 
     identity: Identity
@@ -148,17 +148,19 @@ class Entry(NamedTuple):
 
 
 class Baseline:
-    def __init__(self, entries: Iterable[tuple[Entry, bool]] = (), *, has_strict_tables: bool = True) -> None:
+    def __init__(
+        self, entries: Iterable[tuple[KnownFinding, bool]] = (), *, has_strict_tables: bool = True
+    ) -> None:
         """Each entry comes with whether its finding was confirmed.
 
         Without `has_strict_tables`, the entries may be those of version 0.14, which knew only the table of some clients' findings.
         """
         self._has_strict_tables = has_strict_tables
-        self._is_confirmed: dict[Entry, bool] = {}
+        self._is_confirmed: dict[KnownFinding, bool] = {}
         for entry, is_confirmed in entries:
             self._is_confirmed[entry] = is_confirmed or self._is_confirmed.get(entry, False)
-        self._by_code: dict[str, list[Entry]] = {}
-        self._by_digest: dict[str, list[Entry]] = {}
+        self._by_code: dict[str, list[KnownFinding]] = {}
+        self._by_digest: dict[str, list[KnownFinding]] = {}
         for entry in self._is_confirmed:
             self._by_code.setdefault(entry.identity.code, []).append(entry)
             self._by_digest.setdefault(entry.digest, []).append(entry)
@@ -181,7 +183,7 @@ class Baseline:
         )
 
     def _has_entry_for_table_of(self, finding: Finding) -> bool:
-        is_confirmed = self._is_confirmed.get(Entry(Identity.of_table(finding)))
+        is_confirmed = self._is_confirmed.get(KnownFinding(Identity.of_table(finding)))
         return is_confirmed is not None and (is_confirmed or not finding.confirmed)
 
     def _has_entry_for(self, finding: Finding) -> bool:
@@ -228,7 +230,7 @@ def _flag(tree: dict[str, Any], name: str) -> bool:
     return value
 
 
-def _entries(findings: Iterable[Any]) -> Iterator[tuple[Entry, bool]]:
+def _entries(findings: Iterable[Any]) -> Iterator[tuple[KnownFinding, bool]]:
     for number, fields in enumerate(findings, 1):
         try:
             yield _entry(fields)
@@ -236,7 +238,7 @@ def _entries(findings: Iterable[Any]) -> Iterator[tuple[Entry, bool]]:
             raise ValueError(f"{_INVALID}: entry {number} has a missing, unknown or invalid field") from None
 
 
-def _entry(fields: dict[str, Any]) -> tuple[Entry, bool]:
+def _entry(fields: dict[str, Any]) -> tuple[KnownFinding, bool]:
     """Return an entry, and whether it is confirmed. An entry of version 0.4 has no level, and hides findings of both levels."""
     fields = {"level": "confirmed", **fields}
     is_confirmed = {"confirmed": True, "advice": False}[fields.pop("level")]
@@ -246,14 +248,14 @@ def _entry(fields: dict[str, Any]) -> tuple[Entry, bool]:
     texts = identity.path, identity.code, identity.caller, request, statement, *functions
     if not isinstance(functions, list) or not all(isinstance(each, str) for each in texts):
         raise TypeError
-    return Entry(identity, tuple(functions), request, statement), is_confirmed
+    return KnownFinding(identity, tuple(functions), request, statement), is_confirmed
 
 
 def _function_of(line: Location) -> str:
     return f"{line.path} {line.function}"
 
 
-def _stack_of(finding: Finding) -> Stack:
+def _stack_of(finding: Finding) -> StackLines:
     """Return the line that identifies a finding, with its callers."""
     # A handler is one bug, whatever calls it and whatever it calls.
     return finding.catch[:1] or finding.lines[depth_of(finding) :]

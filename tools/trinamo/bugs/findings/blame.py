@@ -35,7 +35,7 @@ from typing import Final, NamedTuple
 
 from trinamo.bugs.findings.model import Finding, Location
 
-Stack = tuple[Location, ...]
+StackLines = tuple[Location, ...]
 Places = tuple[str, ...]
 
 READS: Final = ("index_lag", "race", "stale_reads", "replica_lag")
@@ -66,14 +66,14 @@ def family_of(kind: str) -> tuple[str, ...]:
     return next((each for each in (READS, PAGES, REPEATS) if kind in each), (kind,))
 
 
-def read_and_write(finding: Finding) -> tuple[Stack, Stack]:
+def read_and_write(finding: Finding) -> tuple[StackLines, StackLines]:
     """Return the two stacks of a finding of `READS`. One may be unknown, and so empty."""
     if _blames_read(finding):
         return own(finding.lines), _related_stack(finding)
     return own(finding.origin) or _related_stack(finding), own(finding.lines)
 
 
-def _related_stack(finding: Finding) -> Stack:
+def _related_stack(finding: Finding) -> StackLines:
     """The adviser relates one whole stack. Chaos lists the lines of several requests, without their shared callers."""
     lines, related = own(finding.lines), own(finding.related)
     if finding.rule:
@@ -96,16 +96,16 @@ def passing_helpers(finding: Finding) -> int:
     return finding.helpers if finding.kind in _OF_RESPONSES else 0
 
 
-def own(stack: Stack) -> Stack:
+def own(stack: StackLines) -> StackLines:
     """Return the part in the code under test."""
     return tuple(takewhile(lambda each: not each.in_test, stack))
 
 
-def places(stack: Stack) -> Places:
+def places(stack: StackLines) -> Places:
     return tuple(map(str, stack))
 
 
-def fork_of(read: Stack, write: Stack) -> Fork | None:
+def fork_of(read: StackLines, write: StackLines) -> Fork | None:
     forks = (Fork(one, other) for other in range(len(write)) for one in range(len(read)))
     return next((each for each in forks if _is_one_call(read[each.read :], write[each.write :])), None)
 
@@ -128,7 +128,7 @@ def earlier_depths(finding: Finding) -> set[int]:
     return {0, 1} | of_runner  # version 0.4 named the sender, or under `trinamo run` sometimes its caller
 
 
-def stack_to_fix(finding: Finding, depth: int) -> Stack:
+def stack_to_fix(finding: Finding, depth: int) -> StackLines:
     """Return the line to fix, followed by its callers."""
     return finding.catch or finding.lines[depth:]
 
@@ -147,14 +147,14 @@ def _side_of(finding: Finding, fork: Fork) -> int:
     return fork.read if _blames_read(finding) else fork.write
 
 
-def _acting(read: Stack, write: Stack, fork: Fork) -> Fork:
+def _acting(read: StackLines, write: StackLines, fork: Fork) -> Fork:
     """Return the depths of the code that acts on a read. That is the fork, unless it only runs steps."""
     if _runs_steps(read, write, fork):
         return Fork(_step_below(read, fork.read), _step_below(write, fork.write))
     return fork
 
 
-def _runs_steps(read: Stack, write: Stack, fork: Fork) -> bool:
+def _runs_steps(read: StackLines, write: StackLines, fork: Fork) -> bool:
     """Whether one line calls the reader and the writer without knowing which is which.
 
     `step(state)` and `step.run(state)` do that. `save(load() + 1)` does not.
@@ -167,7 +167,7 @@ def _runs_steps(read: Stack, write: Stack, fork: Fork) -> bool:
     return is_one_method or not any(_calls_by_name(line, each) for each in callees)
 
 
-def _step_below(stack: Stack, runner: int) -> int:
+def _step_below(stack: StackLines, runner: int) -> int:
     """Skip the decorators of a step, such as `return function(*args, **kwargs)`."""
     depth = runner - 1
     while depth and _is_decorator(stack[depth], stack[depth - 1]):
@@ -249,7 +249,7 @@ class Blame:
         above_shared = [len(each) for each in parts[:-1] if len(self._readers[each]) > 1]
         return (known or above_shared or [0])[0]
 
-    def is_read_of_step(self, read: Stack) -> bool:
+    def is_read_of_step(self, read: StackLines) -> bool:
         """Whether a later step of the same runner has a finding for acting on this read."""
         return places(read) in self._reads_of_steps
 
@@ -285,12 +285,12 @@ def _blames_read(finding: Finding) -> bool:
     return finding.kind != "race"
 
 
-def _inner_parts(stack: Stack) -> list[Places]:
+def _inner_parts(stack: StackLines) -> list[Places]:
     whole = places(stack)
     return [whole[: depth + 1] for depth in range(len(whole))]
 
 
-def _is_one_call(one: Stack, other: Stack) -> bool:
+def _is_one_call(one: StackLines, other: StackLines) -> bool:
     """Whether two stacks begin in the same call of a function, and not in two calls of a wrapper."""
     if (one[0].path, one[0].function) != (other[0].path, other[0].function):
         return False

@@ -23,7 +23,7 @@ from trinamo.bugs.findings.blame import (
     REPEATS,
     Blame,
     Places,
-    Stack,
+    StackLines,
     depth_of,
     family_of,
     own,
@@ -100,12 +100,12 @@ class Group:
         return attrs.evolve(self, findings=tuple(findings))
 
     @property
-    def stack(self) -> Stack:
+    def stack(self) -> StackLines:
         """The line to fix, followed by its callers."""
         return stack_to_fix(self.first, self.depth)
 
     @property
-    def through(self) -> Stack:
+    def through(self) -> StackLines:
         """The lines between the request and the line to fix. A handler is beside the line that it guards."""
         return self.first.lines[: self.depth + bool(self.first.catch)]
 
@@ -158,7 +158,7 @@ class Group:
         return list(found.values())
 
 
-def _caller_in_other_file(stack: Stack, place: str) -> str | None:
+def _caller_in_other_file(stack: StackLines, place: str) -> str | None:
     outer = list(dropwhile(lambda each: str(each) != place, stack))
     return next((str(each) for each in outer if each.path != outer[0].path), None)
 

@@ -10,7 +10,7 @@ from xml.etree.ElementTree import Element, tostring
 from trinamo.base.text import printable
 from trinamo.bugs.findings.bugs import Group
 from trinamo.bugs.findings.closing import closing_notes
-from trinamo.bugs.findings.details import Row, rows_of
+from trinamo.bugs.findings.details import DetailRow, rows_of
 from trinamo.bugs.findings.model import Step
 from trinamo.bugs.findings.text import totals
 
@@ -57,14 +57,14 @@ def _finding(bug: Group, number: int) -> Element:
     return _element(
         "section.finding",
         _element("h3", bug.first.title, " ", *_tags(bug)),
-        _pairs([Row("at", [bug.place], is_code=True), *before]),
+        _pairs([DetailRow("at", [bug.place], is_code=True), *before]),
         _timelines(bug.first.steps) if bug.first.steps else "",
         _pairs(after),
         id=f"finding-{number}",
     )
 
 
-def _pairs(rows: Sequence[Row]) -> Element:
+def _pairs(rows: Sequence[DetailRow]) -> Element:
     pairs = _element("dl.pairs.rows")
     for row in rows:
         entries = (_element("code" if row.is_code else "div", each) for each in row.entries)

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import attrs
 
-from trinamo.bugs.findings.baseline import Baseline, Entry
+from trinamo.bugs.findings.baseline import Baseline, KnownFinding
 from trinamo.bugs.findings.bugs import Group, bugs_of
 from trinamo.bugs.findings.model import Finding
 from trinamo.bugs.findings.paths import Roots
@@ -76,5 +76,5 @@ class Report:
     def as_baseline(self) -> Baseline:
         findings = *self._new, *self._known
         return Baseline(
-            (Entry.of(each.with_paths(self.roots.in_repository)), each.confirmed) for each in findings
+            (KnownFinding.of(each.with_paths(self.roots.in_repository)), each.confirmed) for each in findings
         )

@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 from trinamo.base.text import printable
 from trinamo.bugs.findings.bugs import Group
 from trinamo.bugs.findings.closing import closing_notes
-from trinamo.bugs.findings.details import Row, named, rows_of, short_rows_of
+from trinamo.bugs.findings.details import DetailRow, named, rows_of, short_rows_of
 from trinamo.bugs.findings.model import Step
 from trinamo.bugs.findings.pointers import explain_command
 from trinamo.bugs.findings.yields import is_of_a_rare_kind
@@ -128,7 +128,7 @@ def _explanation(bug: Group) -> tuple[str, str]:
 def _details(bug: Group, explained_at: Group | None = None, *, is_short: bool = False) -> Iterator[str]:
     before, after = short_rows_of(bug) if is_short else rows_of(bug)
     if explained_at is not None:
-        reference = Row("fix", [f"as for {explained_at.place}"])
+        reference = DetailRow("fix", [f"as for {explained_at.place}"])
         after = [
             reference if row.label == "fix" else row for row in after if row.label not in ("why", "more")
         ]
@@ -266,7 +266,7 @@ def _row(label: str, text: str) -> list[str]:
     )
 
 
-def _listed(row: Row) -> Iterator[str]:
+def _listed(row: DetailRow) -> Iterator[str]:
     """Yield a line for each entry. Code and commands are not wrapped, so that they can be copied."""
     label, entries, is_code = row
     for entry in entries[:LISTED_MAX]:

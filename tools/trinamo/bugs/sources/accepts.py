@@ -57,10 +57,10 @@ def _names(comments: str) -> Iterator[str]:
 
 @functools.cache
 def _known_names() -> frozenset[str]:
-    from trinamo.bugs.advice.findings import Rule
+    from trinamo.bugs.advice.findings import AdviceRule
     from trinamo.bugs.chaos.rules import KINDS
 
-    kinds = (*KINDS, *(rule.id for rule in Rule))
+    kinds = (*KINDS, *(rule.id for rule in AdviceRule))
     return frozenset(name for kind in kinds for name in event_names(kind))
 
 

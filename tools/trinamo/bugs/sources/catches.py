@@ -67,7 +67,7 @@ class Handler:
     """Whether its loop goes on to the next item, and neither retries nor raises an error for that item later."""
 
 
-class Outcome(Enum):
+class Handling(Enum):
     """What a handler does with the error."""
 
     RETHROWS = auto()
@@ -93,9 +93,9 @@ def hiding_handler(
             if (handler := next(fitting, None)) is None:
                 continue
             outcome = _outcome_of(handler, kind, any_loop_retries=any_loop_retries)
-            if outcome is Outcome.HIDES:
+            if outcome is Handling.HIDES:
                 return frame, handler
-            if outcome is Outcome.MAY_PASS_ON and suspect is None:
+            if outcome is Handling.MAY_PASS_ON and suspect is None:
                 suspect = frame, handler
     return suspect
 
@@ -115,20 +115,20 @@ def _catches(handler: Handler, kind: str, *, may_be_wrapped: bool) -> bool:
     return not handler.types or any(map(fits, handler.types))
 
 
-def _outcome_of(handler: Handler, kind: str, *, any_loop_retries: bool) -> Outcome:
+def _outcome_of(handler: Handler, kind: str, *, any_loop_retries: bool) -> Handling:
     """Guess from its text what a handler does with the error."""
     text = handler.text
     if _RETHROW.search(text):
         # `if code == "TransactionCanceledException": return False` takes every conflict, and raises only other errors.
         takes_conflicts = kind == CONFLICT and "TransactionCancel" in text.partition("\n")[2]
-        return Outcome.HIDES if takes_conflicts else Outcome.RETHROWS
+        return Handling.HIDES if takes_conflicts else Handling.RETHROWS
     if raised := _RAISED.search(text):
         bound = _BOUND_NAME.search(text)
         keeps_error = bound is not None and (bound[1] or bound[2]) in _names(raised[2].replace(".", " "))
-        return Outcome.MAY_PASS_ON if keeps_error or _MEANS_FAILURE.search(raised[1]) else Outcome.HIDES
+        return Handling.MAY_PASS_ON if keeps_error or _MEANS_FAILURE.search(raised[1]) else Handling.HIDES
     is_in_retry_loop = handler.is_in_loop and (any_loop_retries or not handler.skips_item)
     may_retry = is_in_retry_loop and not re.search(r"\breturn\b", text)
-    return Outcome.MAY_PASS_ON if may_retry or _DELEGATES.search(text) else Outcome.HIDES
+    return Handling.MAY_PASS_ON if may_retry or _DELEGATES.search(text) else Handling.HIDES
 
 
 def statements_around(code: Sequence[str], index: int, blocks: Sequence[int]) -> Iterator[list[Handler]]:

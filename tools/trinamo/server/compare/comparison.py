@@ -14,7 +14,7 @@ import orjson
 import trio
 
 from trinamo.access.batches import processed_request
-from trinamo.access.operations import Effect, Trait, operations_with, row_of
+from trinamo.access.operations import OperationEffect, Trait, operations_with, row_of
 from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.faults import Fault
@@ -87,14 +87,14 @@ class Comparison:
     async def answer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         operation = request.operation
         effect = effect_of(operation, request.parameters)
-        if request.background and effect is Effect.NONE:
+        if request.background and effect is OperationEffect.NONE:
             return await handle(request)
         try:
             parameters = _copy_for_report(request.parameters)
         except orjson.JSONEncodeError:
             return await self._too_deep(handle, request, effect)
         is_of_stream = "/stream/" in str(parameters.get("ResourceArn"))
-        if operation not in COMPARED or effect is Effect.BEYOND or is_of_stream:
+        if operation not in COMPARED or effect is OperationEffect.BEYOND or is_of_stream:
             return self._only_local(operation, parameters, await _perform(handle, request))
         async with self.turn:
             with self._aside_if_cancelled(operation, parameters):
@@ -119,12 +119,14 @@ class Comparison:
             raise ReplyDropped
         return answer
 
-    async def _too_deep(self, handle: Handle, request: ApiRequest, effect: Effect) -> bytes | ApiError:
+    async def _too_deep(
+        self, handle: Handle, request: ApiRequest, effect: OperationEffect
+    ) -> bytes | ApiError:
         """Such a request can succeed, since members that an operation does not have are ignored."""
         reason = "a request is nested too deeply"
         self._differences.not_compared[reason] += 1
         answer = await handle(request)
-        if effect is not Effect.NONE and isinstance(answer, bytes):
+        if effect is not OperationEffect.NONE and isinstance(answer, bytes):
             self._mirror.set_aside(ALL_TABLES, reason)
         return answer
 
@@ -143,7 +145,7 @@ class Comparison:
         self, operation: str, parameters: Tree, answer: bytes | ApiError | None
     ) -> bytes | ApiError:
         self._differences.not_compared[f"{operation} is only performed locally"] += 1
-        changes = operation in _CHANGE_TABLES or row_of(operation).effect is Effect.CREATION
+        changes = operation in _CHANGE_TABLES or row_of(operation).effect is OperationEffect.CREATION
         if changes and not (isinstance(answer, ApiError) and answer.status < 500):
             table = accesses_of(operation, parameters)[0].name
             self._mirror.set_aside(frozenset({name_of(table)}), f"{operation} changed the table only locally")
@@ -156,7 +158,10 @@ class Comparison:
             named, changed = (frozenset(map(name_of, each)) for each in tables_in(operation, parameters)[:2])
         except ApiError:
             reason = "the tables of a request could not be determined"
-            if not isinstance(answer, ApiError) and effect_of(operation, parameters) is not Effect.NONE:
+            if (
+                not isinstance(answer, ApiError)
+                and effect_of(operation, parameters) is not OperationEffect.NONE
+            ):
                 self._mirror.set_aside(_tables_at_risk(operation, parameters), reason)
             raise _Skipped(reason) from None
         return _Request(operation, parameters, named, changed)

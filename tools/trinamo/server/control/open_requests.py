@@ -6,7 +6,7 @@ from typing import Final
 import attrs
 import trio
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import OperationEffect, Trait, row_of
 from trinamo.gateway.delays import Delays, delays_of_request
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
@@ -22,7 +22,7 @@ def is_write(request: ApiRequest) -> bool:
     row = row_of(request.operation)
     if Trait.STATEMENTS in row.traits:
         return any(part.writes for part in request.accesses)
-    return row.effect is not Effect.NONE
+    return row.effect is not OperationEffect.NONE
 
 
 def _interruption() -> ApiError:

@@ -23,7 +23,7 @@ _EFFECT_TEXTS: Final = ("effect", "call", "entry", "origin", "at")
 _EFFECT_FLAGS: Final = ("in_call", "allowed", "stopped", "may_flush", "may_clean_up")
 
 
-class Effect(NamedTuple):
+class ReportedEffect(NamedTuple):
     """One side effect. The fields are the members of an effect in `POST chaos/effects`."""
 
     effect: str
@@ -65,12 +65,12 @@ class Effect(NamedTuple):
         return test or "a test without a name"
 
 
-def effect_of(body: Tree) -> Effect:
+def effect_of(body: Tree) -> ReportedEffect:
     members = {name: optional(body, name, str)[:TEXT_SIZE_MAX] for name in _EFFECT_TEXTS}
     members |= {name: optional(body, name, bool) for name in _EFFECT_FLAGS}
     members |= {name: optional(body, name, int) for name in ("first", "last")}
     members["effect"] = members["effect"] or "has a side effect"
-    return Effect(**members)
+    return ReportedEffect(**members)
 
 
 class EffectLog:
@@ -81,8 +81,8 @@ class EffectLog:
         """The tests and suites that have effects, as their adapter spells them."""
         self.wrapper_errors: dict[str, frozenset[str]] = {}
         """The errors that each test's wrappers of a client have raised by themselves."""
-        self._by_name: dict[str, list[Effect]] = {}
-        self._of_all: list[Effect] = []
+        self._by_name: dict[str, list[ReportedEffect]] = {}
+        self._of_all: list[ReportedEffect] = []
         """The effects that came after the log was full. They count for all tests."""
         self._count = 0
 
@@ -96,7 +96,7 @@ class EffectLog:
             texts = (str(each)[:TEXT_SIZE_MAX] for each in errors[:SAME_KIND_MAX])
             self.wrapper_errors[as_field(test)] = frozenset(texts)
 
-    def add(self, name: str, effects: Iterable[Effect]) -> None:
+    def add(self, name: str, effects: Iterable[ReportedEffect]) -> None:
         """Add effects of a test or a suite.
 
         Beyond `EFFECTS_MAX`, an effect counts for all tests, so that a full log makes no test look safe.
@@ -117,15 +117,15 @@ class EffectLog:
             self.add(name, other._by_name[as_field(name)])
         self._of_all = [*self._of_all, *other._of_all][:EFFECTS_MAX]
 
-    def of(self, test: str) -> list[Effect]:
+    def of(self, test: str) -> list[ReportedEffect]:
         """Return the effects of a test and of the suites around it."""
         return [effect for _, effect in self.with_owners(test)]
 
-    def own(self, test: str) -> list[Effect]:
+    def own(self, test: str) -> list[ReportedEffect]:
         """Return the effects of a test, without those of its suites."""
         return [*self._by_name.get(as_field(test), ()), *self._of_all]
 
-    def with_owners(self, test: str) -> Iterator[tuple[str, Effect]]:
+    def with_owners(self, test: str) -> Iterator[tuple[str, ReportedEffect]]:
         """Yield each effect of a test, with the name of the test or suite that has reported it."""
         # A test's name has the form `file > suite > test`, so each prefix names something around it. `as_field`
         # cuts a name as the header of a request does, so that both spell it alike.
@@ -136,7 +136,7 @@ class EffectLog:
         yield from (("another test", each) for each in self._of_all)
 
 
-def _kind_of(effect: Effect) -> tuple[bool, ...]:
+def _kind_of(effect: ReportedEffect) -> tuple[bool, ...]:
     return effect.allowed, effect.stopped, effect.in_call, effect.may_flush, effect.may_clean_up
 
 

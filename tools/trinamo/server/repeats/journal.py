@@ -33,7 +33,7 @@ BATCH_SIZE: Final = 25
 ENTRIES_MAX: Final = 2_000  # outside a repeat, in which the number of requests is bounded
 
 
-class Entry(NamedTuple):
+class JournalEntry(NamedTuple):
     """The rows that one request has replaced. `sender` is None for an unknown client."""
 
     before: dict[ItemId, Row]
@@ -45,7 +45,7 @@ class Journal:
     """The log of one test. `now` gives the time of an entry."""
 
     def __init__(self, now: Callable[[], float]) -> None:
-        self.entries: list[Entry] = []
+        self.entries: list[JournalEntry] = []
         self.epoch = 0
         """Changes when earlier positions become invalid."""
         self.is_pinned = False
@@ -71,7 +71,7 @@ class Journal:
                 after = await self._rows(parts)
                 before = {id_: Row(row.key, None) for id_, row in after.items()} | before
                 before = {id_: row for id_, row in before.items() if after.get(id_) != row}
-            self.entries.append(Entry(before, sender, self.now()))
+            self.entries.append(JournalEntry(before, sender, self.now()))
         return answer
 
     def begin_epoch(self) -> None:
@@ -93,7 +93,7 @@ class Journal:
         earlier = self._since(position)
         present = {id_: await self._read(id_.table, row.key) for id_, row in earlier.items()}
         # The entry has the present rows, so a later `undo` also takes this rewind back.
-        self.entries.append(Entry(present, None, self.now()))
+        self.entries.append(JournalEntry(present, None, self.now()))
         await self._write(earlier, present)
 
     async def undo(self, position: int) -> dict[ItemId, tuple[Row, Row]]:
@@ -104,7 +104,7 @@ class Journal:
         del self.entries[position:]
         return {id_: (row, present[id_]) for id_, row in earlier.items() if row != present[id_]}
 
-    async def changes_of(self, entry: Entry) -> dict[ItemId, tuple[Row, Row]]:
+    async def changes_of(self, entry: JournalEntry) -> dict[ItemId, tuple[Row, Row]]:
         """Return the rows that an entry has replaced: as they were, and as they are now."""
         return {id_: (row, await self._read(id_.table, row.key)) for id_, row in entry.before.items()}
 

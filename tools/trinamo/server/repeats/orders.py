@@ -19,7 +19,7 @@ from trinamo.bugs.chaos.records.runs import Abandoned
 from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.callers import read_sender
-from trinamo.server.repeats.effects import Effect, effect_of
+from trinamo.server.repeats.effects import ReportedEffect, effect_of
 from trinamo.server.repeats.sessions import Order
 from trinamo.world.clock import Clock
 
@@ -41,7 +41,7 @@ class Offer(NamedTuple):
     ending: Result | None = None
     has_effects: bool = False
     """Whether it has had side effects that the user has allowed."""
-    effect: Effect | None = None
+    effect: ReportedEffect | None = None
     """The side effect that is its obstacle."""
 
 
@@ -54,7 +54,7 @@ class Orders:
     """
 
     def __init__(
-        self, clock: Clock, call: str, partners: Sequence[str], on_stop: Callable[[str, Effect], None]
+        self, clock: Clock, call: str, partners: Sequence[str], on_stop: Callable[[str, ReportedEffect], None]
     ) -> None:
         self._on_stop = on_stop
         self._clock = clock
@@ -62,7 +62,7 @@ class Orders:
         self._partners = partners
         self._is_silent = False
         self._send, self._receive = trio.open_memory_channel[Tree](2)  # one for each caller
-        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | Effect | str]] = {}
+        self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | ReportedEffect | str]] = {}
         """The channel for the result of each order in progress, by its run and its caller."""
 
     async def make_call(self, order: Order) -> Result:
@@ -73,7 +73,7 @@ class Orders:
         if self._is_silent:
             raise Abandoned(Reason.SILENT)
         key = order.run, order.caller
-        self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
+        self._waiting[key], results = trio.open_memory_channel[Result | ReportedEffect | str](1)
         # The adapter knows a call by its own id, so that replaces the index of the partner.
         tree = order._asdict()
         partner = tree.pop("partner")
@@ -84,13 +84,13 @@ class Orders:
         call = self._call if partner is None else self._partners[partner]
         # The adapter reports a result, a side effect before which it has stopped the call, or another reason to
         # give up. `SILENT` stays if it reports nothing in time.
-        result: Result | Effect | str = Reason.SILENT
+        result: Result | ReportedEffect | str = Reason.SILENT
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
             await self._send.send(tree | {"call": call})
             result = await results.receive()
         self._waiting.pop(key, None)
         self._is_silent |= limit.cancelled_caught
-        if isinstance(result, Effect):
+        if isinstance(result, ReportedEffect):
             self._on_stop(call, result)
             raise Abandoned(Reason.EFFECTS)
         if isinstance(result, str):
@@ -104,7 +104,7 @@ class Orders:
         """Wait for the next order. Return None after `close`."""
         return await anext(self._receive, None)
 
-    def report(self, run: int, caller: str, result: Result | Effect | str) -> bool:
+    def report(self, run: int, caller: str, result: Result | ReportedEffect | str) -> bool:
         """Take a result, or the effect or other reason why there is none. Return whether it was expected."""
         if waiting := self._waiting.pop((run, caller), None):
             waiting.send_nowait(result)
@@ -127,7 +127,7 @@ def offer_of(body: Tree) -> Offer:
     )
 
 
-def ending_of(body: Tree) -> Result | Effect | str:
+def ending_of(body: Tree) -> Result | ReportedEffect | str:
     """Return the result of a repeat. If the adapter has abandoned it, return the side effect or the other reason."""
     if body.get("abandoned") == Reason.EFFECTS:
         return effect_of(body | {"in_call": True, "stopped": True})

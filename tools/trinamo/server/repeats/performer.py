@@ -37,7 +37,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.behaviors.chaos import Chaos
 from trinamo.server.layers.behaviors.engine import Downstream, can_be_copied, copied
 from trinamo.server.layers.behaviors.recent_writes import WRITES_MAX, Write
-from trinamo.server.repeats.journal import Entry, Journal
+from trinamo.server.repeats.journal import Journal, JournalEntry
 
 _EXPRESSIONS: Final = (
     "KeyConditionExpression",
@@ -85,7 +85,7 @@ def parsed(answer: bytes | ApiError) -> Answer:
     return answer if isinstance(answer, ApiError) else dict(orjson.loads(answer or b"{}"))
 
 
-def history_of(entries: Sequence[Entry]) -> list[EarlierWrite]:
+def history_of(entries: Sequence[JournalEntry]) -> list[EarlierWrite]:
     """Return the entries of a journal in the engine's form. A write of an unknown client counts as test code."""
     return [
         EarlierWrite(each.before, each.sender if isinstance(each.sender, Sender) else _UNKNOWN)

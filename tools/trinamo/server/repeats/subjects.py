@@ -33,8 +33,8 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.layers.behaviors.recent_writes import LAG_S, WRITES_MAX
 from trinamo.server.layers.callers import declared_sender
-from trinamo.server.repeats.effects import Effect, EffectLog
-from trinamo.server.repeats.journal import Entry, Journal
+from trinamo.server.repeats.effects import EffectLog, ReportedEffect
+from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.mocked.offers import MockedOffers
 from trinamo.server.repeats.orders import Offer, Orders, ending_of, offer_of
 from trinamo.server.repeats.performer import Performer
@@ -57,7 +57,7 @@ def with_sources(sender: Sender, sources: Sources) -> Sender:
     return sender._replace(lines=_located(sender.lines, sources), accepted=accepted)
 
 
-def only_creates(write: Entry) -> bool:
+def only_creates(write: JournalEntry) -> bool:
     """Whether a write has only created items. It is right for a stale read to miss such a write even if a reset has
     undone it."""
     return all(row.item is None for row in write.before.values())
@@ -287,7 +287,7 @@ class Subjects:
         if call.test in self.tests:
             self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
 
-    def _skip_for_effect(self, call: _OpenCall, effect: Effect) -> None:
+    def _skip_for_effect(self, call: _OpenCall, effect: ReportedEffect) -> None:
         effect = effect._replace(call=call.id, entry=call.entry)
         self.effects.add(call.test, [effect])
         if call.test in self.tests:

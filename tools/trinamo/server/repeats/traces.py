@@ -32,7 +32,7 @@ from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.behaviors.recent_writes import WRITES_MAX
-from trinamo.server.repeats.journal import Entry, Journal
+from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.performer import Performer, request_of, translate_statements
 from trinamo.server.repeats.replay import Replay
 from trinamo.server.repeats.sessions import EXTRA_REQUESTS_MAX
@@ -57,7 +57,7 @@ class TracedCall:
     """`history` has the latest writes before the call. It `is_guessed` if some of its requests did not name it."""
 
     performer: Performer
-    history: Sequence[Entry]
+    history: Sequence[JournalEntry]
     began_at: float
     requests_max: int = REQUESTS_MAX
     is_guessed: bool = False

@@ -15,7 +15,7 @@ import attrs
 import orjson
 import trio
 
-from trinamo.access.operations import Effect, row_of
+from trinamo.access.operations import OperationEffect, row_of
 from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest
@@ -231,7 +231,7 @@ class Sandbox:
 
 
 def _written_by(request: ApiRequest) -> Collection[str]:
-    return () if row_of(request.operation).effect is Effect.NONE else named_by(request)
+    return () if row_of(request.operation).effect is OperationEffect.NONE else named_by(request)
 
 
 def _has_known_outcome(request: ApiRequest, answer: bytes | ApiError) -> bool:

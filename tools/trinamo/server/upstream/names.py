@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
 
 from trinamo.access.accesses import Access, Action, ApiCall, accesses
-from trinamo.access.operations import Effect, row_of
+from trinamo.access.operations import OperationEffect, row_of
 from trinamo.base import Tree
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
@@ -53,10 +53,10 @@ class Tables(NamedTuple):
     """The request as it must be sent for this to hold."""
 
 
-def effect_of(operation: str, parameters: Tree) -> Effect:
+def effect_of(operation: str, parameters: Tree) -> OperationEffect:
     effect = row_of(operation).effect
-    if effect is not Effect.NONE and any(parameters.get(name) is not None for name in _REPLICATION):
-        return Effect.BEYOND
+    if effect is not OperationEffect.NONE and any(parameters.get(name) is not None for name in _REPLICATION):
+        return OperationEffect.BEYOND
     return effect
 
 
@@ -73,7 +73,7 @@ def accesses_of(operation: str, parameters: Tree) -> Sequence[Access]:
 
 def created_table(operation: str, parameters: Tree) -> str | None:
     """Return the table that a request creates if it succeeds."""
-    if row_of(operation).effect is not Effect.CREATION:
+    if row_of(operation).effect is not OperationEffect.CREATION:
         return None
     return accesses_of(operation, parameters)[0].name or None
 
@@ -87,7 +87,7 @@ def tables_in(operation: str, parameters: Tree) -> Tables:
         return table
 
     request, row = with_tables(parameters, collect), row_of(operation)
-    if row.effect is Effect.NONE or row.member in _ARNS:  # a backup or a job is not its table
+    if row.effect is OperationEffect.NONE or row.member in _ARNS:  # a backup or a job is not its table
         return Tables(named, [], request)
     parts = accesses_of(operation, request)
     read = {part.name for part in parts} - {part.name for part in parts if part.action not in _READING}

@@ -12,7 +12,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import Any, Final
 
-from trinamo.access.operations import Effect, Trait, row_of
+from trinamo.access.operations import OperationEffect, Trait, row_of
 from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
@@ -106,10 +106,10 @@ class Ownership:
 
     async def _checked_request(self, operation: str, parameters: Tree) -> Tree:
         effect = effect_of(operation, parameters)
-        if effect is Effect.NONE:
+        if effect is OperationEffect.NONE:
             return parameters
         _, changed, request = tables_in(operation, parameters)
-        if effect is Effect.BEYOND and not self._remote.writes_anywhere:
+        if effect is OperationEffect.BEYOND and not self._remote.writes_anywhere:
             raise self._refusal(f"this {operation} changes more than the tables of this run")
         if operation == "DeleteBackup":
             arn = parameters.get("BackupArn")

@@ -8,7 +8,7 @@ from typing import Final, NoReturn
 import trio
 
 from trinamo.access.batches import processed_request
-from trinamo.access.operations import Effect
+from trinamo.access.operations import OperationEffect
 from trinamo.base import Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
@@ -113,7 +113,7 @@ class Upstream:
             on_demand = parameters.get("BillingMode") == "PAY_PER_REQUEST"
             billing = Billing(on_demand, "OnDemandThroughput" in parameters)
             self._billing[name_of(str(parameters.get("TableName")))] = billing
-        if self._remote.temporary and effect_of(operation, parameters) is not Effect.NONE:
+        if self._remote.temporary and effect_of(operation, parameters) is not OperationEffect.NONE:
             self._add_to_history(operation, parameters, answer)
         return answer
 

@@ -20,7 +20,7 @@ from trinamo.bugs.chaos.deployment.model import (
     DeployedTable,
     Deployment,
     Grant,
-    Place,
+    Locator,
     Role,
 )
 from trinamo.bugs.findings.model import Location
@@ -183,7 +183,7 @@ class _Surveyor:
         """The output of `cdk synth` may be older than the app."""
         return bool(self._chosen) or ASSEMBLY not in path.parts
 
-    def _place(self, source: Source) -> Place:
+    def _place(self, source: Source) -> Locator:
         @cache
         def place() -> Location:
             number = int(str(source).removeprefix(source.name)[1:] or 1)

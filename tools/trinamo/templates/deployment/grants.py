@@ -7,14 +7,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from trinamo.bugs.chaos.deployment.model import Grant, Place
+from trinamo.bugs.chaos.deployment.model import Grant, Locator
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, may_match, stand_in
 
 _VARIABLE: Final = re.compile(r"[$#]\{[^{}]*\}")
 
 
-def grants_of(statement: Mapping[str, Any], place: Place) -> Iterator[Grant]:
+def grants_of(statement: Mapping[str, Any], place: Locator) -> Iterator[Grant]:
     actions = [str(each).lower() for each in listed(statement.get("Action", statement.get("NotAction", [])))]
     arns = [
         _VARIABLE.sub(lambda at: stand_in(at[0]), str(each))

@@ -23,7 +23,7 @@ _UNSENSED: Final = "chaos cannot see its side effects and may repeat them"
 _NOT_ON_WINDOWS: Final = ("pwrite", "writev", "sendmsg")
 
 
-class Reach(Enum):
+class ContactReach(Enum):
     """How far a contact goes."""
 
     OUTSIDE = auto()
@@ -46,7 +46,7 @@ class Contact(NamedTuple):
     """A use of something outside Python's objects. `text` follows the name of a call, as in "pay connects to localhost:80"."""
 
     text: str
-    reach: Reach = Reach.OUTSIDE
+    reach: ContactReach = ContactReach.OUTSIDE
     may_lock: bool = False
     """True for sockets, databases and file locks. Through them, the code may take a lock outside DynamoDB."""
     is_file: bool = False
@@ -77,8 +77,8 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
             contact = Contact(f"does something that chaos could not identify ({type(error).__name__})")
         # *Housekeeping* is what Python, a test tool or Trinamo does for itself, such as writing bytecode caches.
         if contact is not None and not is_housekeeping():
-            if contact.reach is not Reach.TEST and is_logging(is_file=contact.is_file):
-                contact = contact._replace(reach=Reach.LOG)
+            if contact.reach is not ContactReach.TEST and is_logging(is_file=contact.is_file):
+                contact = contact._replace(reach=ContactReach.LOG)
             for listener in listeners:
                 listener(contact)
 

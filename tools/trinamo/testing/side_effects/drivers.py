@@ -20,7 +20,13 @@ from types import FrameType
 from typing import Any, Final
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from trinamo.testing.side_effects.contacts import Contact, Reach, before_library_call, on_audit_event, sense
+from trinamo.testing.side_effects.contacts import (
+    Contact,
+    ContactReach,
+    before_library_call,
+    on_audit_event,
+    sense,
+)
 from trinamo.testing.side_effects.files import Files, shown
 from trinamo.testing.side_effects.origins import is_housekeeping
 from trinamo.testing.side_effects.paths import realpath
@@ -56,7 +62,7 @@ _COMMANDS: Final = (
 )  # fmt: skip
 """A function of such a driver reaches the database if its name begins with one of these."""
 _SQLITE_COMMANDS: Final = ("execute", "commit", "blobopen", "backup")
-_OWN_DATABASE: Final = Contact("uses a database of the test", Reach.TEST, may_lock=True)
+_OWN_DATABASE: Final = Contact("uses a database of the test", ContactReach.TEST, may_lock=True)
 
 
 class Drivers:
@@ -70,7 +76,7 @@ class Drivers:
         """The contact of each SQLite connection, by `id`. A connection does not tell its path, and allows no weak references."""
         self._is_needed = False
         """Whether a driver in C has been imported, or an SQLite database outside the test has been opened."""
-        self._senses: Reach | None = None
+        self._senses: ContactReach | None = None
         """What `profiling` has asked for: `OUTSIDE`, or `TEST` to include the test's own databases. None outside that block."""
         self.profile = self._profile
         """One bound method for all uses, so that `is` recognizes it."""
@@ -114,7 +120,7 @@ class Drivers:
     @contextmanager
     def profiling(self, *, senses_locks: bool) -> Iterator[None]:
         """See the drivers in C, in this thread and in new ones. With `senses_locks`, also the test's own SQLite databases."""
-        previous, self._senses = self._senses, Reach.TEST if senses_locks else Reach.OUTSIDE
+        previous, self._senses = self._senses, ContactReach.TEST if senses_locks else ContactReach.OUTSIDE
         earlier_profiler = sys.getprofile()
         if senses_locks and earlier_profiler is not self.profile:
             sys.setprofile(None)  # a thread has only one profile function, and a hidden run needs ours
@@ -134,7 +140,7 @@ class Drivers:
         The main thread gets it only within `profiling`. Other threads always get it, because a worker may have started long before
         the test.
         """
-        senses_own_databases = self._senses is Reach.TEST and bool(self._connections)
+        senses_own_databases = self._senses is ContactReach.TEST and bool(self._connections)
         if not (self._is_needed or senses_own_databases):
             return
         if threading.getprofile() is None:
@@ -171,7 +177,7 @@ class Drivers:
         self._connections.pop(id(connection), None)
         if (contact := vars(self._connecting).pop("contact", None)) is not None:
             self._connections[id(connection)] = contact
-            self._is_needed |= contact.reach is Reach.OUTSIDE
+            self._is_needed |= contact.reach is ContactReach.OUTSIDE
             if len(self._connections) > CONNECTIONS_MAX:
                 own_databases = (key for key, each in self._connections.items() if each is _OWN_DATABASE)
                 del self._connections[next(own_databases, next(iter(self._connections)))]

@@ -24,7 +24,14 @@ from stat import S_ISFIFO
 from typing import Any, Final
 
 from trinamo.testing.callers.context import current_caller
-from trinamo.testing.side_effects.contacts import Contact, Dropped, Reach, before_call, on_audit_event, sense
+from trinamo.testing.side_effects.contacts import (
+    Contact,
+    ContactReach,
+    Dropped,
+    before_call,
+    on_audit_event,
+    sense,
+)
 from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, is_logging, outer_frames
 from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath
 from trinamo.testing.side_effects.scratch import ScratchFiles
@@ -39,7 +46,7 @@ _STREAMS: Final = re.compile(r"/dev/(null|tty|std(out|err)|fd/[12])$|/proc/self/
 _LOG: Final = re.compile(r"\.log(\.[\d-]+)?$")
 _FILE_TYPES: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 
-Identity = tuple[int, int]
+FileIdentity = tuple[int, int]
 """The device and the inode of a file."""
 
 
@@ -61,11 +68,11 @@ class Files:
         """The paths that were written in this phase of the test, and their folders."""
         self._results: dict[str, tuple[int, int]] = {}
         """The size and time of the paths of earlier phases. The time alone is too coarse to tell phases apart."""
-        self._opened: dict[str | Identity, Contact] = {}
+        self._opened: dict[str | FileIdentity, Contact] = {}
         """The files and pipes that were opened for writing since `follow_open_files`."""
-        self._followed: dict[Identity, Contact] = {}
+        self._followed: dict[FileIdentity, Contact] = {}
         """The open files whose writes are sensed, each with the contact that a write makes."""
-        self._mapped: dict[Identity, Contact] = {}
+        self._mapped: dict[FileIdentity, Contact] = {}
         """The files that `mmap` has mapped for writing. Such writes cannot be sensed."""
 
     def install(self) -> None:
@@ -87,7 +94,7 @@ class Files:
         for name in "tempfile.mkstemp", "tempfile.mkdtemp":
             on_audit_event(name, self._on_temporary)
         for name in "fcntl.flock", "fcntl.lockf", "msvcrt.locking":
-            on_audit_event(name, lambda *_: Contact("locks a file", Reach.TEST, may_lock=True))
+            on_audit_event(name, lambda *_: Contact("locks a file", ContactReach.TEST, may_lock=True))
 
     def is_temporary(self, path: str) -> bool:
         """Whether a real path is in pytest's temporary folder, or in what this process has created in the system's."""
@@ -143,9 +150,9 @@ class Files:
                     if value.writable() and (contact := contacts.get(_identity(fstat(value.fileno())))):
                         _follow(value, contact)
 
-    def unfollowed(self) -> dict[Identity, Contact]:
+    def unfollowed(self) -> dict[FileIdentity, Contact]:
         """Return the files that are open for writing, and whose writes are not sensed yet."""
-        contacts: dict[Identity, Contact] = {}
+        contacts: dict[FileIdentity, Contact] = {}
         for file, contact in list(self._opened.items()):
             with suppress(OSError):
                 contacts[_identity(stat(file)) if isinstance(file, str) else file] = contact
@@ -181,7 +188,7 @@ class Files:
         if real == self._system_folder and is_called_by("tempfile"):
             return None
         if is_log(real) and not self.is_temporary(real):
-            self._remember(real, log := Contact(f"writes to {shown(real)}", Reach.LOG, is_file=True))
+            self._remember(real, log := Contact(f"writes to {shown(real)}", ContactReach.LOG, is_file=True))
             return log
         truncates = bool(flags & os.O_TRUNC)
         self.growth.add(real, truncates=truncates)
@@ -196,7 +203,7 @@ class Files:
             self._remember(real, contact)
         # The file is temporary, but its exclusive creation can serve as a lock, which may prevent a race.
         elif flags & os.O_EXCL and not is_called_by("tempfile"):
-            return Contact("creates a lock file", Reach.TEST, may_lock=True)
+            return Contact("creates a lock file", ContactReach.TEST, may_lock=True)
         return contact
 
     def _on_write(self, descriptor: int, *_: Any) -> Contact | None:
@@ -205,13 +212,15 @@ class Files:
             return self._followed.get(_identity(fstat(descriptor))) if self._followed else None
         return None
 
-    def _remember(self, file: str | Identity, contact: Contact) -> None:
+    def _remember(self, file: str | FileIdentity, contact: Contact) -> None:
         """Note a file that is being opened for writing, so that `follow_open_files` finds it if it stays open."""
         if is_housekeeping():
             if isinstance(file, str):
                 self.add_known_writer(file)
         elif len(self._opened) < PATHS_MAX:
-            self._opened[file] = contact._replace(reach=Reach.LOG) if is_logging(is_file=True) else contact
+            self._opened[file] = (
+                contact._replace(reach=ContactReach.LOG) if is_logging(is_file=True) else contact
+            )
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
         """Judge a new folder. The one that pytest's `getbasetemp` creates holds every `tmp_path`, so it counts as temporary."""
@@ -276,7 +285,11 @@ class Files:
         """
         if self.is_temporary(path):
             self.scratch.on_change(path)
-            return Contact("deletes its own file", Reach.TEST, releases=True) if verb == "deletes" else None
+            return (
+                Contact("deletes its own file", ContactReach.TEST, releases=True)
+                if verb == "deletes"
+                else None
+            )
         if verb != "deletes" and len(self._written) < PATHS_MAX:
             self._written.update((path, dirname(path)))
         return Contact(f"{verb} {shown(path)}", is_file=True, releases=verb == "deletes")
@@ -328,11 +341,11 @@ def _is_in_import() -> bool:
     return any(frame.f_code.co_name == "_find_and_load" for frame, _ in outer_frames())
 
 
-def _identity(status: os.stat_result) -> Identity:
+def _identity(status: os.stat_result) -> FileIdentity:
     return status.st_dev, status.st_ino
 
 
-def _open_among(files: Collection[Identity]) -> Iterator[Identity]:
+def _open_among(files: Collection[FileIdentity]) -> Iterator[FileIdentity]:
     """Yield those of the files that this process has open."""
     try:
         descriptors = map(int, listdir("/dev/fd") if files else ())

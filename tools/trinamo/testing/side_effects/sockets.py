@@ -26,7 +26,7 @@ from trinamo.testing.patches.moto import is_server_reset
 from trinamo.testing.patches.threads import ANYIO_SEND
 from trinamo.testing.side_effects.contacts import (
     Contact,
-    Reach,
+    ContactReach,
     before_call,
     before_library_call,
     on_audit_event,
@@ -142,18 +142,18 @@ class Sockets:
             with suppress(TypeError):  # a socket of C cannot be kept
                 self._of_emulators.add(sock)
             # An emulator in this process ends with the tests, so only a write to another process lasts.
-            is_lasting_write = reach is Reach.OUTSIDE and not operation.startswith(READS)
+            is_lasting_write = reach is ContactReach.OUTSIDE and not operation.startswith(READS)
             return (
-                Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR, is_network=True)
+                Contact(f"sends {operation} to {host}:{port}", ContactReach.EMULATOR, is_network=True)
                 if is_lasting_write
                 else None
             )
         if port in self._moto_ports:
-            reach = Reach.OWN_SERVER
+            reach = ContactReach.OWN_SERVER
         return None if sock in self._of_emulators else Contact(text, reach, may_lock=True, is_network=True)
 
-    def _reach_of(self, address: Any) -> Reach:
-        return Reach.OWN_SERVER if self._is_served_here(address) else Reach.OUTSIDE
+    def _reach_of(self, address: Any) -> ContactReach:
+        return ContactReach.OWN_SERVER if self._is_served_here(address) else ContactReach.OUTSIDE
 
     def _is_served_here(self, address: Any) -> bool:
         """Whether this process listens at an address. For TCP the port decides, since a server may listen on all hosts."""

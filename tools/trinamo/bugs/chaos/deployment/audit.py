@@ -14,7 +14,7 @@ from trinamo.bugs.chaos.coverage import Coverage, name_of
 from trinamo.bugs.chaos.deployment.differences import TablePair
 from trinamo.bugs.chaos.deployment.matching import LocalTable, Match, index_name, match_of
 from trinamo.bugs.chaos.deployment.model import DeployedTable, Deployment, Link, Mismatch, Runners
-from trinamo.bugs.chaos.deployment.permissions import Judgment, Outcome, Permission
+from trinamo.bugs.chaos.deployment.permissions import Judgment, Permission, RolesAnswer
 from trinamo.bugs.chaos.deployment.reach import ANY_SETTING, ASSUMES_ROLE, CALL_HANDLERS, RESOLVE_ROLE, Reach
 from trinamo.bugs.chaos.kinds import Explanation
 from trinamo.bugs.chaos.records.runs import Request
@@ -42,7 +42,7 @@ NEEDS_DEPLOYMENT: Final = frozenset({*EXPLANATIONS, "expired_item", "never_expir
 
 _KEPT_MAX: Final = 4_096  # tests may give each table a random name
 _NAME_LINES: Final = "send the caller header with lines of code"
-_UNCHECKED: Final = (Outcome.UNKNOWN_ROLE, Outcome.NO_ROLE)
+_UNCHECKED: Final = (RolesAnswer.UNKNOWN_ROLE, RolesAnswer.NO_ROLE)
 _INVALID: Final = ("SerializationException", "ResourceNotFoundException")
 
 
@@ -212,15 +212,15 @@ class Audit:
                 permission = Permission(self.deployment, need.action, table, index and f"/index/{index}")
                 yield self._judge(permission, runners, is_table_certain=match.is_certain)
             else:
-                yield Judgment(Outcome.NO_ROLE)
+                yield Judgment(RolesAnswer.NO_ROLE)
 
-    def _count(self, request: Request, runners: Runners, outcomes: set[Outcome]) -> None:
+    def _count(self, request: Request, runners: Runners, outcomes: set[RolesAnswer]) -> None:
         """Note that a site was checked against a role, or else what would help."""
         if outcomes.isdisjoint(_UNCHECKED):
             self._reach.checked.add(name_of(request.site))
             if runners.link is Link.HANDLER:
                 self._reach.of_handlers.add(name_of(request.site))
-        elif Outcome.UNKNOWN_ROLE in outcomes:
+        elif RolesAnswer.UNKNOWN_ROLE in outcomes:
             # A role's `gap` says why the templates may not show all its permissions. Name the nearest role that has one.
             roles = [each.role for each in (*runners.functions, *self.deployment.functions)]
             role = next(each for each in (*roles, *self.deployment.roles) if each.gap)

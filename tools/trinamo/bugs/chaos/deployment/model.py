@@ -14,7 +14,7 @@ import attrs
 from trinamo.access.schemas import TableSchema
 from trinamo.bugs.findings.model import Location
 
-Place = Callable[[], Location]
+Locator = Callable[[], Location]
 """Returns the line that declares a part. Finding it takes longer than reading the template, so that is done on demand."""
 
 
@@ -24,7 +24,7 @@ class Grant:
 
     actions: tuple[str, ...]
     resources: tuple[str, ...]
-    place: Place
+    place: Locator
     denies: bool = False
     not_action: bool = False
     """Whether it has `NotAction`, and so applies to all actions but these."""
@@ -35,7 +35,7 @@ class Role:
     """An IAM role, with the statements of all its policies as `grants`."""
 
     name: str
-    place: Place
+    place: Locator
     grants: Sequence[Grant] = ()
     boundary: Sequence[Grant] | None = None
     """The statements of its permissions boundary, if it has one."""
@@ -54,7 +54,7 @@ class DeployedTable:
 
     name: str
     label: str
-    place: Place
+    place: Locator
     template: str
     schema: TableSchema | None = None
     expiry: str | None = None
@@ -181,5 +181,5 @@ class Mismatch(NamedTuple):
 
     text: str
     fix: str
-    place: Place
+    place: Locator
     is_certain: bool

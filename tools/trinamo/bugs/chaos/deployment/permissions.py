@@ -20,8 +20,8 @@ from trinamo.bugs.chaos.deployment.model import (
     Deployment,
     Grant,
     Link,
+    Locator,
     Mismatch,
-    Place,
     Role,
     Runners,
 )
@@ -32,7 +32,7 @@ from trinamo.permissions.unknown_names import may_match
 _NAMES_MAX: Final = 6
 
 
-class Outcome(Enum):
+class RolesAnswer(Enum):
     """What the roles say about one permission. In the examples, a request needs DeleteItem on the table Books."""
 
     ALLOWED = auto()
@@ -48,7 +48,7 @@ class Outcome(Enum):
 
 
 class Judgment(NamedTuple):
-    outcome: Outcome
+    outcome: RolesAnswer
     mismatch: Mismatch | None = None
 
 
@@ -65,14 +65,14 @@ class Permission:
         """Say whether the roles allow the action. `is_table_certain` says whether the table's match is certain."""
         roles = [each.role for each in runners.functions]
         if self._is_allowed_by(self.table.grants) or any(map(self._allows, roles)):
-            return Judgment(Outcome.ALLOWED)
+            return Judgment(RolesAnswer.ALLOWED)
         # A role with a `gap` may have permissions that the templates do not show.
         if any(each.gap for each in roles):
-            return Judgment(Outcome.UNKNOWN_ROLE)
+            return Judgment(RolesAnswer.UNKNOWN_ROLE)
         if runners.link is Link.HANDLER:
             return self._of_handler(runners, is_table_certain)
         if not self._is_on_items:  # such code often manages its tables only when it runs locally
-            return Judgment(Outcome.NO_ROLE)
+            return Judgment(RolesAnswer.NO_ROLE)
         # The nearby functions count if one of them uses this table, or if the code is in a handler's own file (`Link.FILE`).
         if self._users(roles) or (runners.link is Link.FILE and is_table_certain):
             return self._of_nearby_functions(roles)
@@ -83,7 +83,7 @@ class Permission:
         function, roles = runners.functions[0], [each.role for each in runners.functions]
         uses_table = all(map(self._grants_on_table, roles))
         if not uses_table and not is_table_certain:  # more likely, the table is another one
-            return Judgment(Outcome.NO_ROLE)
+            return Judgment(RolesAnswer.NO_ROLE)
         text = f"the role of the function {function.name} does not allow {self}"
         # A loose role is a policy that the templates attach to no role. It may be attached to this one elsewhere.
         loose = [each for each in self.deployment.roles if each.is_loose and self._allows(each)]
@@ -110,7 +110,7 @@ class Permission:
             if any("*" not in grant.resources for grant in self._grants_on_table(each))
         ]
         if any(map(self._allows, containers)):
-            return Judgment(Outcome.ALLOWED)
+            return Judgment(RolesAnswer.ALLOWED)
         return self._advice(
             "no function that is deployed with this code has a role that", self._users(roles) or roles
         )
@@ -119,17 +119,17 @@ class Permission:
         """Any role may run the code, so the request is wrong only if none allows it."""
         roles = [*(each.role for each in self.deployment.functions), *self.deployment.roles]
         if any(map(self._allows, roles)):
-            return Judgment(Outcome.ALLOWED)
+            return Judgment(RolesAnswer.ALLOWED)
         if users := [each for each in self._users(roles) if not each.gap]:
             return self._advice("no resolved role or policy with access to this table", users)
         if any(each.gap for each in roles):
-            return Judgment(Outcome.UNKNOWN_ROLE)
+            return Judgment(RolesAnswer.UNKNOWN_ROLE)
         # A new table was added to the template, but not to the policy that has the other tables.
         of_other_tables = [each for each in nearby or roles if any(map(_allows_item_action, each.grants))]
         may_have_other_name = any(map(self._allows_undeclared_table, roles))
         if of_other_tables and is_table_certain and not may_have_other_name:
             return self._advice("no role or policy", of_other_tables)
-        return Judgment(Outcome.NO_ROLE)
+        return Judgment(RolesAnswer.NO_ROLE)
 
     def _advice(self, subject: str, roles: list[Role]) -> Judgment:
         """Return an uncertain mismatch.
@@ -220,7 +220,7 @@ class Permission:
             is_certain,
         )
 
-    def _arn(self, place: Place) -> object:
+    def _arn(self, place: Locator) -> object:
         """Return the resource as the template of a policy would write it."""
         reference = self.table.reference
         of_policy, of_table = PurePath(place().path), PurePath(self.table.place().path)
@@ -234,7 +234,7 @@ class Permission:
 
 
 def _missing(mismatch: Mismatch) -> Judgment:
-    return Judgment(Outcome.MISSING if mismatch.is_certain else Outcome.PROBABLY_MISSING, mismatch)
+    return Judgment(RolesAnswer.MISSING if mismatch.is_certain else RolesAnswer.PROBABLY_MISSING, mismatch)
 
 
 def _allows_item_action(grant: Grant) -> bool:

@@ -26,7 +26,7 @@ class Change(Enum):
     OTHER = auto()
 
 
-class Values(NamedTuple):
+class AttributeStates(NamedTuple):
     """An attribute before the call, after it, and after the same call has run twice. A missing value is empty."""
 
     old: Tree
@@ -42,7 +42,7 @@ def classified_changes(
     arguments = scalars(call.subject.arguments)
     found = {}
     for name in old | new:
-        values = Values(*(item.get(name, {}) for item in (old, new, again)))
+        values = AttributeStates(*(item.get(name, {}) for item in (old, new, again)))
         is_scalar = not values.new.keys() & {"L", "M", *_SETS}
         is_incidental = (
             name in call.noise.attributes or holds_a_time(new, name) or hints.mentions(name, hints.VERSION)
@@ -52,7 +52,7 @@ def classified_changes(
     return found
 
 
-def _change(values: Values, arguments: set[str]) -> Change:
+def _change(values: AttributeStates, arguments: set[str]) -> Change:
     old, new, again = values
     (code,) = (old or new).keys()
     if new and code not in new:
@@ -87,7 +87,7 @@ def _change(values: Values, arguments: set[str]) -> Change:
     return Change.OTHER if may_be_collection or may_extend else Change.ASSIGNMENT
 
 
-def _of_number(values: Values, arguments: set[str]) -> Change:
+def _of_number(values: AttributeStates, arguments: set[str]) -> Change:
     old, new, again = (Decimal(each.get("N", 0)) for each in values)
     if again != new:
         return Change.ACCUMULATION if again - new == new - old else Change.OTHER

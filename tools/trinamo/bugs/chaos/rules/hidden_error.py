@@ -1,6 +1,6 @@
 """Lets a request fail, and finds a call that reports something else: a success, a missing item or a failed condition.
 
-A call that passes the failure on, to its caller or to another service, is correct. `Harm` lists the other outcomes.
+A call that passes the failure on, to its caller or to another service, is correct. `Concealment` lists the other outcomes.
 The report names the handler that hides the error (`bugs/sources/catches.py`).
 """
 
@@ -34,7 +34,7 @@ from trinamo.faults.behaviors import RequestBehavior, fitting
 SWALLOWED_ERROR: Final = "swallowed_error"
 
 
-class Harm(StrEnum):
+class Concealment(StrEnum):
     """How a call hides that a request has failed. Each value ends the sentence "… and the call"."""
 
     CLAIMED_SUCCESS = "returned as if the request had succeeded"
@@ -105,7 +105,7 @@ def _outage(call: ExaminedCall, request: Request) -> Experiment:
     harm = yield from _hidden(call, request, plan)
     # An error that has the original one attached (`has_cause`) hides nothing, since the caller can look at it.
     if harm is None and not run.result.has_cause and (yield from _ends_as_if_rejected(call, request, plan)):
-        harm = Harm.TOOK_FOR_REJECTION
+        harm = Concealment.TOOK_FOR_REJECTION
     if harm is None:
         return None
     text = f"the {request.operation} failed with InternalServerError, and the call {harm}"
@@ -121,7 +121,7 @@ def _conflict(call: ExaminedCall, request: Request) -> Experiment:
     plan = Plan(Once(request.address, RequestBehavior.TRANSACTION_CONFLICT))
     run = yield from call.run(plan)
 
-    def verdict(harm: Harm, *, confirmed: bool) -> Verdict:
+    def verdict(harm: Concealment, *, confirmed: bool) -> Verdict:
         text = f"the transaction was canceled with the reason TransactionConflict, and the call {harm}"
         return Verdict(request, text, confirmed, (call.usual, run))
 
@@ -135,7 +135,7 @@ def _conflict(call: ExaminedCall, request: Request) -> Experiment:
     if ends_as_after_outage and run.result.has_cause:
         # The code has `raise StoreError from error` for every failure, so the caller can still tell them apart.
         return None
-    found = verdict(Harm.TOOK_FOR_REJECTION, confirmed=not ends_as_after_outage)
+    found = verdict(Concealment.TOOK_FOR_REJECTION, confirmed=not ends_as_after_outage)
     if ends_as_after_outage:
         return found
     if _may_mean_retry(run.result):
@@ -199,21 +199,21 @@ def _silent_difference(call: ExaminedCall, plan: Plan) -> Trial[Difference | Non
     return (yield from call.compare(plan)) or None
 
 
-def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[Harm | None]:
+def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[Concealment | None]:
     """Say how a call hides that a request has failed under `plan`, if it does."""
     if (difference := (yield from _silent_difference(call, plan))) is None:
         return None
     run = yield from call.run(plan)
     if run.is_of_trigger:
-        return Harm.DROPPED_RECORDS
+        return Concealment.DROPPED_RECORDS
     if not call.knows_results:
-        return Harm.LEFT_OTHER_DATA  # the test has passed, so the difference is in the items
+        return Concealment.LEFT_OTHER_DATA  # the test has passed, so the difference is in the items
     tells_nobody = not run.result.failed and not difference.told
     if not request.is_read:
-        return Harm.CLAIMED_SUCCESS if tells_nobody else None
+        return Concealment.CLAIMED_SUCCESS if tells_nobody else None
     if (yield from _ends_as_if_absent(call, request, plan)):
-        return Harm.TOOK_FOR_ABSENCE
-    return Harm.WROTE_OTHER_DATA if tells_nobody and written(run.since(request.address)) else None
+        return Concealment.TOOK_FOR_ABSENCE
+    return Concealment.WROTE_OTHER_DATA if tells_nobody and written(run.since(request.address)) else None
 
 
 def _ends_as_if_absent(call: ExaminedCall, read: Request, plan: Plan) -> Trial[bool]:

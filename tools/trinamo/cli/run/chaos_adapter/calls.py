@@ -26,7 +26,7 @@ from trinamo.cli.run.chaos_adapter.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos_adapter.recorder import has_faults
 from trinamo.cli.run.chaos_adapter.safety import Safety
 from trinamo.cli.run.execution import Execution
-from trinamo.server.repeats.effects import Effect
+from trinamo.server.repeats.effects import ReportedEffect
 from trinamo.server.repeats.mocked.offers import MockedOffers
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.subjects import Subjects, with_sources
@@ -199,7 +199,7 @@ class CallRepeats:
         return {each.name for each in self._traces if not unreached.isdisjoint(map(name_of, each.sites))}
 
 
-def _has_cut(effect: Effect) -> bool:
+def _has_cut(effect: ReportedEffect) -> bool:
     """Whether the adapter has stopped the test itself at this effect.
 
     The adapter stops an effect of the test if it `may_flush`, that is, if it could send what a repeat has left in a buffer.

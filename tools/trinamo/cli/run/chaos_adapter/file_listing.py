@@ -24,7 +24,7 @@ class Stamp(NamedTuple):
     changed_ns: int
 
 
-class Listing(NamedTuple):
+class FileListing(NamedTuple):
     files: dict[Path, Stamp]
     is_complete: bool
     """False if the listing has reached its limit of entries."""
@@ -38,7 +38,7 @@ def stamp_of(path: Path) -> Stamp | None:
     return None
 
 
-def list_files(roots: Iterable[Path], entries_max: int) -> Listing:
+def list_files(roots: Iterable[Path], entries_max: int) -> FileListing:
     """List regular files, the shallowest first. Links, dependencies and virtual environments are left out."""
     files: dict[Path, Stamp] = {}
     waiting, left, is_complete = deque(roots), entries_max, True
@@ -55,7 +55,7 @@ def list_files(roots: Iterable[Path], entries_max: int) -> Listing:
                 waiting += (path / name for name in names[:left] if name not in _SKIPPED)
                 is_complete &= len(names) <= left
                 left = max(left - len(names), 0)
-    return Listing(files, is_complete)
+    return FileListing(files, is_complete)
 
 
 def _is_environment(folder: Path) -> bool:

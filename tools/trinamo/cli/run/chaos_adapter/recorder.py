@@ -23,7 +23,7 @@ from trinamo.server.layers.behaviors.engine import can_be_copied
 from trinamo.server.layers.behaviors.recent_writes import LAG_S, WRITES_MAX
 from trinamo.server.layers.callers import declared_sender
 from trinamo.server.repeats.effects import EffectLog
-from trinamo.server.repeats.journal import Entry, Journal
+from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.mocked.sites import MockedSites
 from trinamo.server.repeats.subjects import only_creates, with_sources
 from trinamo.server.repeats.traces import Target, Trace
@@ -52,7 +52,7 @@ class _Account:
 
     tests: dict[str, TestId] = attrs.Factory(dict)
     """The tests that have sent requests since the last report, by name."""
-    seeds: list[Entry] = attrs.Factory(list)
+    seeds: list[JournalEntry] = attrs.Factory(list)
     """The writes by which setup code outside the tests has created items. A stale read in a later test can miss them."""
     labels: dict[str, str] = attrs.Factory(dict)
     """For each of its tables, the name that it had in the ordinary execution. A test may give its tables random names."""

@@ -24,7 +24,7 @@ import attrs
 
 from trinamo.bugs.findings.text import LISTED_MAX
 from trinamo.cli.run.chaos_adapter import report_formats as formats
-from trinamo.cli.run.chaos_adapter.file_listing import Listing, Stamp, list_files, stamp_of
+from trinamo.cli.run.chaos_adapter.file_listing import FileListing, Stamp, list_files, stamp_of
 
 ENTRIES_MAX: Final = 100_000  # files and folders of one listing, which then takes about two seconds
 BYTES_MAX: Final = 512 << 20
@@ -118,7 +118,7 @@ class Reports:
         if len(self._problems) > LISTED_MAX:
             yield f"  {len(self._problems) - LISTED_MAX:,} more reports may have changed"
 
-    def _list(self) -> Listing:
+    def _list(self) -> FileListing:
         return list_files([*sorted(self._named), self._root], self._entries_max)
 
     def _is_report(self, path: Path) -> bool:

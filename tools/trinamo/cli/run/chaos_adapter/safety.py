@@ -12,7 +12,7 @@ email: the repeat *feeds* the later effect. The rules are:
    repeated if a hook, which may clean up, has such an effect.
 5. Allowed effects are not stopped. So no test gets made-up input if one follows in its sandbox.
 
-An `Effect` `can_be_fed` if the code under test has it (`in_call`), or if it `may_flush` a buffer. It `may_clean_up` if it
+An `ReportedEffect` `can_be_fed` if the code under test has it (`in_call`), or if it `may_flush` a buffer. It `may_clean_up` if it
 happens in a hook, such as `afterEach`. It is `stopped` if the adapter has kept it from happening. A *suite* is a file or a
 group of tests, whose effects count for each of its tests. The *owner* of an effect is the test or suite that has reported
 it.
@@ -22,7 +22,7 @@ from collections.abc import Collection, Hashable, Iterable
 
 from trinamo.bugs.chaos.coverage import Coverage, name_of
 from trinamo.cli.run.execution import Execution
-from trinamo.server.repeats.effects import Effect, EffectLog
+from trinamo.server.repeats.effects import EffectLog, ReportedEffect
 from trinamo.server.repeats.traces import Trace, TracedCall
 
 
@@ -118,7 +118,7 @@ class Safety:
         sites = [each for each in trace.sites if not coverage.has_examined(each)]
         coverage.skip_for_effect(effect.subject(owner), effect.text, sites)
 
-    def _usual_effects(self, test: str) -> list[Effect]:
+    def _usual_effects(self, test: str) -> list[ReportedEffect]:
         """Return the effects that the test really has whenever it runs, and that the user has not allowed."""
         return [each for each in self.effects.of(test) if _is_usual(each)]
 
@@ -134,12 +134,12 @@ class Safety:
         return tests
 
 
-def _is_usual(effect: Effect) -> bool:
+def _is_usual(effect: ReportedEffect) -> bool:
     """Whether an effect has really happened, and the user has not allowed it."""
     return not (effect.allowed or effect.stopped)
 
 
-def _safe_sites(trace: Trace, effects: Collection[Effect]) -> set[str]:
+def _safe_sites(trace: Trace, effects: Collection[ReportedEffect]) -> set[str]:
     """Return the first sites of the calls that come before the first or after the last of `effects`, and have none
     themselves.
 

@@ -15,7 +15,7 @@ from trinamo.base import Tree
 from trinamo.gateway.operations.items import batch_write_item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import read_request
-from trinamo.server.layers.behaviors.engine import Downstream, Result, copied
+from trinamo.server.layers.behaviors.engine import ClientResponse, Downstream, copied
 from trinamo.server.layers.behaviors.memory import Memory
 from trinamo.server.layers.behaviors.schemas import Schemas, id_of
 from trinamo.server.layers.effects import perform_in_part
@@ -30,7 +30,7 @@ class Batches:
         self._schemas = schemas
         self._held = Memory()
 
-    async def write(self, engine: Downstream) -> Result | None:
+    async def write(self, engine: Downstream) -> ClientResponse | None:
         """Perform a part of a BatchWriteItem, or nothing. Raises `ApiError` only if nothing was done."""
         batch_write_item.check(read_request(batch_write_item.SHAPE, copied(engine.request.parameters)))
         parts = engine.request.accesses
@@ -45,10 +45,12 @@ class Batches:
         try:
             answer = await self._only_first(engine, ids, engine.perform_part)
         except ApiError as error:
-            return Result(error)
-        return Result(answer, f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems")
+            return ClientResponse(error)
+        return ClientResponse(
+            answer, f"{len(parts) - 1} of {len(parts)} writes came back as UnprocessedItems"
+        )
 
-    async def read(self, engine: Downstream) -> Result | None:
+    async def read(self, engine: Downstream) -> ClientResponse | None:
         """Return a part of a BatchGetItem that has succeeded. Raises `ApiError`."""
         parts = engine.request.accesses
         ids = [
@@ -58,7 +60,7 @@ class Batches:
         if not self._may_hold(ids):
             return None
         answer = await self._only_first(engine, ids, partial(engine.ask, "BatchGetItem"))
-        return Result(answer, f"{len(parts) - 1} of {len(parts)} keys came back as UnprocessedKeys")
+        return ClientResponse(answer, f"{len(parts) - 1} of {len(parts)} keys came back as UnprocessedKeys")
 
     async def _only_first(
         self, engine: Downstream, ids: Sequence[Hashable], send: Callable[[Tree], Awaitable[Tree]]

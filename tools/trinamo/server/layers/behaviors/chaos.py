@@ -26,7 +26,7 @@ from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.layers.behaviors import pages
 from trinamo.server.layers.behaviors.batches import Batches
-from trinamo.server.layers.behaviors.engine import Downstream, Result
+from trinamo.server.layers.behaviors.engine import ClientResponse, Downstream
 from trinamo.server.layers.behaviors.memory import Memory
 from trinamo.server.layers.behaviors.recent_writes import RecentWrites, Write
 from trinamo.server.layers.behaviors.schemas import Schemas, id_of, key_of
@@ -73,7 +73,7 @@ class Chaos:
         *,
         author: object = None,
         reader: Hashable = None,
-    ) -> Result:
+    ) -> ClientResponse:
         """Perform a request, with a behaviour that fits it. Raises `ReplyDropped` if the engine does.
 
         A write with an `author` may be missed by later reads, once for each `reader`.
@@ -88,14 +88,14 @@ class Chaos:
         elif result is None and behaviour in _READS:
             result = await self._read(engine, behaviour, reader)
         elif result is None:
-            result = Result(await engine.perform_as_it_is())
+            result = ClientResponse(await engine.perform_as_it_is())
             if changes_tables(request.operation):
                 self.forget_tables()
         if result.disturbance is not None:
             request.notes += (f"chaos {behaviour}: {result.disturbance}",)
         return result
 
-    async def _refusal(self, engine: Downstream, behaviour: RequestBehavior | None) -> Result | None:
+    async def _refusal(self, engine: Downstream, behaviour: RequestBehavior | None) -> ClientResponse | None:
         request = engine.request
         token = request.parameters.get("ClientRequestToken")
         if isinstance(token, str):
@@ -109,17 +109,19 @@ class Chaos:
                 return await self._throttle(engine)
         return None
 
-    async def _throttle(self, engine: Downstream) -> Result:
+    async def _throttle(self, engine: Downstream) -> ClientResponse:
         part = engine.request.accesses[0]
         billing = Billing((await self._schemas.of(engine, part)).on_demand)
         error = throttling_error(
             table_of(part), part.index, billing, writes=part.writes, reason=_HOT_PARTITION
         )
-        return Result(error, f"the response was a {error.code}")
+        return ClientResponse(error, f"the response was a {error.code}")
 
     # -- writes -----------------------------------------------------------------------------------------------
 
-    async def _write(self, engine: Downstream, behaviour: RequestBehavior | None, author: object) -> Result:
+    async def _write(
+        self, engine: Downstream, behaviour: RequestBehavior | None, author: object
+    ) -> ClientResponse:
         parts = [part for part in engine.request.accesses if part.writes]
         recorded = [] if author is None else await self._before(engine, parts, author)
         result = None
@@ -127,7 +129,7 @@ class Chaos:
             if behaviour is RequestBehavior.UNPROCESSED_ITEMS:
                 with suppress(ApiError):
                     result = await self._batches.write(engine)
-            result = result or Result(await engine.perform_as_it_is())
+            result = result or ClientResponse(await engine.perform_as_it_is())
         finally:
             answer = None if result is None else result.answer
             if isinstance(answer, bytes) and recorded:
@@ -137,7 +139,7 @@ class Chaos:
                 for table in {part.table for part in parts}:
                     self._recent.settle(None if table is None else table.name)
         if behaviour is RequestBehavior.LOST_ANSWER and isinstance(result.answer, bytes):
-            return Result(
+            return ClientResponse(
                 errors.internal_server_error(), "the write took effect, but the response was a 500 error"
             )
         return result
@@ -162,10 +164,10 @@ class Chaos:
 
     # -- reads ------------------------------------------------------------------------------------------------
 
-    async def _read(self, engine: Downstream, behaviour: RequestBehavior, reader: Hashable) -> Result:
+    async def _read(self, engine: Downstream, behaviour: RequestBehavior, reader: Hashable) -> ClientResponse:
         answer = await engine.perform(engine.request.parameters)
         if isinstance(answer, ApiError):
-            return Result(answer)
+            return ClientResponse(answer)
         tree, result = orjson.loads(answer), None
         with suppress(ApiError):
             if behaviour is RequestBehavior.SHORT_PAGES:
@@ -179,11 +181,11 @@ class Chaos:
                 result = await self._batches.read(engine)
             else:
                 result = await self._lag(engine, behaviour, tree, reader)
-        return result or Result(answer)
+        return result or ClientResponse(answer)
 
     async def _lag(
         self, engine: Downstream, behaviour: RequestBehavior, answer: Tree, reader: Hashable
-    ) -> Result | None:
+    ) -> ClientResponse | None:
         request = engine.request
         for table, group in groupby(request.accesses, lambda part: part.name):
             parts = list(group)
@@ -206,7 +208,9 @@ class Chaos:
             else:
                 answer = {name: answer[name] for name in answer.keys() & {"ConsumedCapacity"}} | members
             where = f" in {write.table.region}" if behaviour is RequestBehavior.REPLICA_LAG else ""
-            return Result(orjson.dumps(answer), f"the read missed a write{where}", author=write.author)
+            return ClientResponse(
+                orjson.dumps(answer), f"the read missed a write{where}", author=write.author
+            )
         return None
 
 
@@ -217,9 +221,9 @@ def _may_miss(behaviour: RequestBehavior, read: TableAddress, schema: TableSchem
     return write.table.account == read.account and region != read.region and region in schema.lagging_regions
 
 
-def _conflict(request: ApiRequest) -> Result:
+def _conflict(request: ApiRequest) -> ClientResponse:
     """Cancel a transaction because of its first update, which others are most likely to change, or else its first item."""
     parts = request.accesses
     busy = next((part.position for part in parts if part.action is Action.UPDATE), 0)
     text = f"it was canceled, with the reason TransactionConflict for item {busy + 1} of {len(parts)}"
-    return Result(canceled(request, {busy: errors.transaction_conflict()}), text)
+    return ClientResponse(canceled(request, {busy: errors.transaction_conflict()}), text)

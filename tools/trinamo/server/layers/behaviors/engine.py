@@ -12,7 +12,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.calls import call
 
 
-class Result(NamedTuple):
+class ClientResponse(NamedTuple):
     """The answer for the client."""
 
     answer: bytes | ApiError

@@ -11,7 +11,7 @@ import orjson
 from trinamo.access.pages import count_of, has_cursor, limits_ending_at, reads_one_item
 from trinamo.access.schemas import TableSchema
 from trinamo.base import Tree
-from trinamo.server.layers.behaviors.engine import Downstream, Result
+from trinamo.server.layers.behaviors.engine import ClientResponse, Downstream
 from trinamo.server.layers.effects import limited
 
 
@@ -19,7 +19,7 @@ def can_be_empty(answer: Tree) -> bool:
     return 0 < count_of(answer) < int(answer.get("ScannedCount", 0))
 
 
-async def short_page(engine: Downstream, answer: Tree, schema: TableSchema) -> Result | None:
+async def short_page(engine: Downstream, answer: Tree, schema: TableSchema) -> ClientResponse | None:
     """Return about half of a page, or its only item with a cursor. Raises `ApiError`."""
     count, page = count_of(answer), None
     if count > 1:
@@ -30,7 +30,7 @@ async def short_page(engine: Downstream, answer: Tree, schema: TableSchema) -> R
         return None
     token = "LastEvaluatedKey" if "LastEvaluatedKey" in page else "NextToken"
     items = f"{count_of(page)} of {count} items" if count > 1 else "the last item"
-    return Result(orjson.dumps(page), f"the page had {items}, and a {token}")
+    return ClientResponse(orjson.dumps(page), f"the page had {items}, and a {token}")
 
 
 async def with_cursor(engine: Downstream, answer: Tree) -> Tree | None:
@@ -43,7 +43,7 @@ async def with_cursor(engine: Downstream, answer: Tree) -> Tree | None:
     return None
 
 
-async def empty_page(engine: Downstream, answer: Tree) -> Result | None:
+async def empty_page(engine: Downstream, answer: Tree) -> ClientResponse | None:
     """Return the part of a page before its first match or, if there is none, before its first item that does not match.
 
     Raises `ApiError`.
@@ -51,11 +51,11 @@ async def empty_page(engine: Downstream, answer: Tree) -> Result | None:
     if not can_be_empty(answer):
         return None
     if page := await _longest(engine, answer, lambda page: not count_of(page)):
-        return Result(orjson.dumps(page), "the page had no items, and a LastEvaluatedKey")
+        return ClientResponse(orjson.dumps(page), "the page had no items, and a LastEvaluatedKey")
     page = await _longest(engine, answer, lambda page: count_of(page) == page["ScannedCount"])
     if page is None or count_of(page) == count_of(answer):
         return None
-    return Result(orjson.dumps(page), "the page ended before an item that the filter drops")
+    return ClientResponse(orjson.dumps(page), "the page ended before an item that the filter drops")
 
 
 async def _longest(engine: Downstream, answer: Tree, fits: Callable[[Tree], bool]) -> Tree | None:

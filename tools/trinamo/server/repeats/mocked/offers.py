@@ -19,9 +19,9 @@ from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.behaviors.engine import can_be_copied
 from trinamo.server.layers.callers import read_sender
-from trinamo.server.repeats.effects import Effect, EffectLog
+from trinamo.server.repeats.effects import EffectLog, ReportedEffect
 from trinamo.server.repeats.mocked.exchanges import Exchange
-from trinamo.server.repeats.mocked.replay import Replay
+from trinamo.server.repeats.mocked.replay import MockedExamination
 from trinamo.server.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite
 from trinamo.server.repeats.mocked.validation import OPERATIONS
 from trinamo.server.repeats.orders import Offer, Orders
@@ -46,7 +46,7 @@ class MockedOffers:
     _clock: Clock
     _nursery: trio.Nursery
     _before_allowed_effects: Collection[str] = ()
-    _replays: dict[str, Replay] = attrs.field(factory=dict, init=False)
+    _replays: dict[str, MockedExamination] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=count, init=False)
 
     def offer(self, given: list[Any], offer: Offer) -> str | None:
@@ -77,7 +77,7 @@ class MockedOffers:
             if subject and self._suite.turns.take(self._suite.demand(subject), subject.kinds):
                 self._repeated.add(test)
                 id_ = f"mocked-{next(self._numbers)}"
-                self._replays[id_] = Replay(self._suite, subject, exchanges, orders.make_call)
+                self._replays[id_] = MockedExamination(self._suite, subject, exchanges, orders.make_call)
                 self._orders[id_] = orders
                 self._nursery.start_soon(self._examine, id_, subject)
                 return id_
@@ -92,7 +92,7 @@ class MockedOffers:
             return {"error": "The repeat of this call has ended"}
         return await self._replays[id_].respond(exchange)
 
-    def _skip_for_effect(self, test: str, entry: str, call: str, effect: Effect) -> None:
+    def _skip_for_effect(self, test: str, entry: str, call: str, effect: ReportedEffect) -> None:
         effect = effect._replace(call=call, entry=entry)
         self._effects.add(test, [effect])
         self._suite.coverage.skip_for_effect(effect.subject(test), effect.text)

@@ -27,7 +27,7 @@ from trinamo.bugs.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.repeats.journal import Entry, Journal
+from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.mocked.exchanges import WRAPPED, Exchange, plain_response
 from trinamo.server.repeats.mocked.validation import error_of
 from trinamo.server.repeats.performer import parsed, request_of
@@ -96,10 +96,10 @@ class _Writes(Journal):
             if part.writes and part.table:
                 item = {**(part.attributes or {}), **(part.members.get("ExpressionAttributeValues") or {})}
                 rows[ItemId(part.table, orjson.dumps(item))] = Row(item, None)
-        self.entries = [Entry(rows, sender, 0.0)]
+        self.entries = [JournalEntry(rows, sender, 0.0)]
         return await handle(request)
 
-    async def changes_of(self, entry: Entry) -> Changes:
+    async def changes_of(self, entry: JournalEntry) -> Changes:
         # `record` has put the whole write into the row's key, so that is also the new item.
         return {id_: (row, Row(row.key, row.key)) for id_, row in entry.before.items()}
 
@@ -116,7 +116,7 @@ class _Writes(Journal):
         return None
 
 
-class Replay:
+class MockedExamination:
     """Examines one mocked call, through its `session`. `exchanges` belong to the requests in `subject.original`."""
 
     def __init__(

@@ -53,7 +53,7 @@ class MockedSuite(Suite):
     def check(
         self, subject: Subject, exchanges: Sequence[Exchange], obstacle: Reason | str
     ) -> Subject | None:
-        """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call can be repeated.
+        """Validate the requests of an ordinary call. Return the subject for a `MockedExamination` if the call can be repeated.
 
         `obstacle` is the reason why the adapter cannot repeat the call, or "".
         """

@@ -31,12 +31,12 @@ import attrs
 import pytest
 
 from trinamo.testing.callers.stacks import ProjectSources
-from trinamo.testing.chaos_adapter.isolation.gate_rules import Sender
+from trinamo.testing.chaos_adapter.isolation.gate_rules import ContactMaker
 from trinamo.testing.patches.interpreter import Patches
 from trinamo.testing.patches.lookup import is_real
 from trinamo.testing.patches.pools import reopen
 from trinamo.testing.patches.pytest_frames import PACKAGE_PREFIX
-from trinamo.testing.side_effects.contacts import Contact, Reach, listeners
+from trinamo.testing.side_effects.contacts import Contact, ContactReach, listeners
 from trinamo.testing.side_effects.objects import Snapshot
 from trinamo.testing.side_effects.origins import TOOLS, outer_frames
 from trinamo.testing.side_effects.processes import END
@@ -68,7 +68,7 @@ class _Handler:
     call: Any  # a `functools.partial`, which mypy takes for a descriptor from Python 3.14 on
     is_early: bool
     """Whether it is to run before the first repeat."""
-    sender: Sender
+    sender: ContactMaker
     """How the gate treats its contacts at exit."""
     is_done: bool = False
     is_running: bool = False
@@ -156,11 +156,11 @@ class ExitHandlers:
         only_closes = package in ("certifi", "httpx")
         is_early = code is not None and may_flush and not only_closes and not is_trusted
         if self._is_disturbed():
-            sender = Sender.REPEAT_EXIT_HANDLER
+            sender = ContactMaker.REPEAT_EXIT_HANDLER
         elif is_of_tests:
-            sender = Sender.TEST_EXIT_HANDLER
+            sender = ContactMaker.TEST_EXIT_HANDLER
         else:
-            sender = Sender.PLUGIN_EXIT_HANDLER if is_trusted else Sender.OTHER_EXIT_HANDLER
+            sender = ContactMaker.PLUGIN_EXIT_HANDLER if is_trusted else ContactMaker.OTHER_EXIT_HANDLER
         handler = _Handler(function, call, is_early, sender)
         self._handlers[next(self._numbers)] = handler
         return handler
@@ -189,7 +189,7 @@ class ExitHandlers:
         if handler.is_done:
             self.finished.add(f"{function.__module__}.{getattr(function, '__qualname__', '')}")
 
-    def sender(self) -> Sender:
+    def sender(self) -> ContactMaker:
         """Name the sender of a contact that the exiting process has."""
         handler = next((each for each in self._registered if each.is_running), None)
         if handler is not None:
@@ -198,7 +198,7 @@ class ExitHandlers:
         frames = ((module, frame.f_code.co_name) for frame, module in outer_frames())
         outermost = [(module, name) for module, name in frames if module != "weakref"][-1:]
         is_older = any(module in self._older_modules and name != "__del__" for module, name in outermost)
-        return Sender.PLUGIN_EXIT_HANDLER if is_older else Sender.OTHER_EXIT_HANDLER
+        return ContactMaker.PLUGIN_EXIT_HANDLER if is_older else ContactMaker.OTHER_EXIT_HANDLER
 
 
 def may_have_buffers(module: str) -> bool:
@@ -246,7 +246,7 @@ def _run_exit_handler(handler: _Handler) -> list[Any]:
         if contact == END or (contact.releases and not has_flushed):
             is_postponed = True  # the handler may catch the error
             raise _Postponed
-        has_flushed |= contact.reach is Reach.OUTSIDE
+        has_flushed |= contact.reach is ContactReach.OUTSIDE
 
     listeners.append(on_contact)
     try:

@@ -3,7 +3,7 @@
 A repeat can leave data in the buffer of any library, and chaos cannot take it out again. So the gate closes when the
 ordinary run has ended, and never opens. It stops each contact that `gate_rules.permits` does not name, in every thread and at exit.
 
-This module gathers the facts for those rules: the `Phase` of the process, and the `Sender` of each contact.
+This module gathers the facts for those rules: the `Phase` of the process, and the `ContactMaker` of each contact.
 
 The sensors of side effects call `_on_contact` before each contact. The gate stops one by raising `Stopped`. For a write to
 a log it raises `Dropped`, which `logs.py` catches. A *watch* is the record of the running test's side effects. It stops the
@@ -33,10 +33,10 @@ from trinamo.testing.chaos_adapter.isolation.exit_handlers import ExitHandlers, 
 from trinamo.testing.chaos_adapter.isolation.fixtures import Fixtures, destination_of
 from trinamo.testing.chaos_adapter.isolation.gate_notices import GateNotices
 from trinamo.testing.chaos_adapter.isolation.gate_rules import (
-    Effect,
+    ContactFacts,
+    ContactMaker,
     History,
     Phase,
-    Sender,
     needs_notice,
     permits,
 )
@@ -44,7 +44,7 @@ from trinamo.testing.chaos_adapter.isolation.hook_buffers import HookBuffers, pr
 from trinamo.testing.chaos_adapter.isolation.logs import discard_logs
 from trinamo.testing.pytest_hooks.marks import allows_all_effects
 from trinamo.testing.pytest_hooks.notices import notices_of
-from trinamo.testing.side_effects.contacts import Contact, Dropped, Reach, listeners
+from trinamo.testing.side_effects.contacts import Contact, ContactReach, Dropped, listeners
 from trinamo.testing.side_effects.origins import present_fixture
 from trinamo.testing.side_effects.watch import SideEffect, SideEffects
 
@@ -173,9 +173,9 @@ class Gate:
         if self._phase is Phase.OPEN:
             self.senders.add(thread)
             self.contacts += 1
-        if contact.reach is Reach.LOG and self._hides_logs():
+        if contact.reach is ContactReach.LOG and self._hides_logs():
             raise Dropped(f"chaos discarded a log: the code {contact.text}")
-        if contact.reach is not Reach.OUTSIDE or current_caller.get() is not None:
+        if contact.reach is not ContactReach.OUTSIDE or current_caller.get() is not None:
             return  # it stays within the test, or it is a contact of a repeat, which the watch has judged
         # Until the first repeat, a fixture's contacts are those that it has without chaos, so it may have them again later.
         if not self.history.has_repeated:
@@ -187,7 +187,7 @@ class Gate:
         """Raises `Stopped` unless the rules permit the contact."""
         __tracebackhide__ = True
         effect = self._effects.effect_of(contact)
-        facts = Effect(
+        facts = ContactFacts(
             self.history,
             is_allowed=effect.is_allowed,
             are_all_allowed=allows_all_effects(self._config),
@@ -200,7 +200,7 @@ class Gate:
         if not permits(self._phase, sender, facts):
             self._stopped.add(thread)
             self._notices.stopped(sender, str(effect))
-            if self._is_hidden_execution and sender is Sender.LIBRARY_THREAD:
+            if self._is_hidden_execution and sender is ContactMaker.LIBRARY_THREAD:
                 # The stopped worker will never finish its queue, so a final flush must not wait for it.
                 queues.abandon_queues_of(thread)
             raise Stopped(f"chaos stopped a side effect: the code {effect}")
@@ -210,7 +210,7 @@ class Gate:
         if thread is self._runner and self._phase is Phase.HIDDEN:
             self._fixtures.note_permitted_contact(contact)
 
-    def _sender(self, contact: Contact, effect: SideEffect) -> Sender:
+    def _sender(self, contact: Contact, effect: SideEffect) -> ContactMaker:
         """Name the sender of this thread's present contact.
 
         `effect.lines` are the project's lines on the stack. `effect.entry` is None if none of them is in the code under
@@ -222,39 +222,39 @@ class Gate:
             return self.exit_handlers.sender()
         # Such a thread is older than pytest, so no repeat has started it.
         if thread in self._hosts:
-            return Sender.HOST
+            return ContactMaker.HOST
         if thread is not self._runner:
             return self._sender_in_thread(thread, effect)
         # `pytest.main` has returned, so its thread runs the calling program again.
         if self._phase >= Phase.ENDED:
-            return Sender.HOST
+            return ContactMaker.HOST
         return self._sender_in_pytest(contact, effect)
 
-    def _sender_in_thread(self, thread: threading.Thread, effect: SideEffect) -> Sender:
+    def _sender_in_thread(self, thread: threading.Thread, effect: SideEffect) -> ContactMaker:
         """Name the sender in a thread that has started after pytest."""
         # A plugin may lend its thread to a test, and the thread then counts as the project's.
         runs_test = bool(effect.lines) and not self._is_reporting
         if thread in self.threads_of_tools and not runs_test:
-            return Sender.PLUGIN_THREAD
+            return ContactMaker.PLUGIN_THREAD
         # Only libraries are on the stack, so the thread probably empties a buffer.
         if not effect.lines:
-            return Sender.LIBRARY_THREAD
+            return ContactMaker.LIBRARY_THREAD
         # Test code alone may be sending the reports that a hook of the project has queued.
         may_report = effect.entry is None and self._has_reporter()
-        return Sender.REPORTER_THREAD if may_report else Sender.PROJECT_THREAD
+        return ContactMaker.REPORTER_THREAD if may_report else ContactMaker.PROJECT_THREAD
 
-    def _sender_in_pytest(self, contact: Contact, effect: SideEffect) -> Sender:
+    def _sender_in_pytest(self, contact: Contact, effect: SideEffect) -> ContactMaker:
         """Name the sender in the thread that runs tests, fixtures and hooks."""
         fixture, _ = present_fixture()
         # The fixture has had contacts without chaos, and its tests need them again.
         if fixture in self._fixtures.with_effects:
-            return Sender.FIXTURE_WITH_EFFECTS
+            return ContactMaker.FIXTURE_WITH_EFFECTS
         # What has been prepared behind the gate must also be cleaned up.
         if self._fixtures.is_cleanup(contact):
-            return Sender.CLEANUP
+            return ContactMaker.CLEANUP
         # Outside fixtures and the test's body, this thread runs only hooks.
         is_of_body = self._fixtures.is_in_body and not effect.in_fixture
-        return Sender.TEST if fixture is not None or is_of_body else Sender.HOOK
+        return ContactMaker.TEST if fixture is not None or is_of_body else ContactMaker.HOOK
 
     def _show(self, text: str) -> None:
         """Show a notice in pytest's summary, or on standard error if it is too late for that."""

@@ -10,7 +10,7 @@ from types import CodeType
 from typing import Final
 
 from trinamo.base.text import printable
-from trinamo.testing.chaos_adapter.isolation.gate_rules import Sender
+from trinamo.testing.chaos_adapter.isolation.gate_rules import ContactMaker
 
 NOTICES_MAX: Final = 10  # of each kind
 
@@ -18,10 +18,10 @@ _PASSED: Final = "chaos did not stop"
 """A notice about a possible leak begins with this text, and ends with `_REMEDY`. `possible_leaks_in` searches for both."""
 # The senders for which `gate_rules.needs_notice` can ask for a notice.
 _NAMES: Final = {
-    Sender.HOOK: "a hook",
-    Sender.CLEANUP: "a fixture's cleanup",
-    Sender.REPORTER_THREAD: "a thread of test code",
-    Sender.TEST_EXIT_HANDLER: "an exit handler",
+    ContactMaker.HOOK: "a hook",
+    ContactMaker.CLEANUP: "a fixture's cleanup",
+    ContactMaker.REPORTER_THREAD: "a thread of test code",
+    ContactMaker.TEST_EXIT_HANDLER: "an exit handler",
 }
 _REMEDY: Final = "If it flushes no buffer of the calls, add the comment `# chaos: allow effects`"
 
@@ -34,12 +34,12 @@ class GateNotices:
         self._stopped: set[object] = set()
         self._passed: set[object] = set()
 
-    def stopped(self, sender: Sender, effect: str) -> None:
+    def stopped(self, sender: ContactMaker, effect: str) -> None:
         """Say that the gate has stopped a contact."""
         text = f"chaos stopped code that {effect}, because that could pass on the data of repeats"
-        self._show_once(self._stopped, text, f"{text}. {_REMEDY}" if sender is Sender.TEST else text)
+        self._show_once(self._stopped, text, f"{text}. {_REMEDY}" if sender is ContactMaker.TEST else text)
 
-    def passed(self, sender: Sender, effect: str, destination: str, function: CodeType | None) -> None:
+    def passed(self, sender: ContactMaker, effect: str, destination: str, function: CodeType | None) -> None:
         """Warn of a contact that has passed, but may be a flush.
 
         Each function gets its own notice, so that a harmless cleanup hides no flush to the same server.

@@ -23,7 +23,7 @@ class Phase(IntEnum):
     """Python runs the exit handlers."""
 
 
-class Sender(Enum):
+class ContactMaker(Enum):
     """Whose code makes a contact."""
 
     HOST = auto()
@@ -61,7 +61,7 @@ class History:
 
 
 @attrs.frozen
-class Effect:
+class ContactFacts:
     """The facts about a contact that the gate considers."""
 
     history: History
@@ -85,42 +85,47 @@ class Effect:
         return self.history.has_repeated and may_flush and not self.is_allowed
 
 
-def permits(phase: Phase, sender: Sender, effect: Effect) -> bool:
+def permits(phase: Phase, sender: ContactMaker, effect: ContactFacts) -> bool:
     """Whether a contact may happen."""
     if phase is Phase.OPEN:
         return True
     match sender:
-        case Sender.HOST | Sender.HOOK | Sender.PLUGIN_THREAD | Sender.PLUGIN_EXIT_HANDLER:
+        case (
+            ContactMaker.HOST
+            | ContactMaker.HOOK
+            | ContactMaker.PLUGIN_THREAD
+            | ContactMaker.PLUGIN_EXIT_HANDLER
+        ):
             return True  # reports must be written and uploaded
-        case Sender.FIXTURE_WITH_EFFECTS | Sender.CLEANUP | Sender.TEST_EXIT_HANDLER:
+        case ContactMaker.FIXTURE_WITH_EFFECTS | ContactMaker.CLEANUP | ContactMaker.TEST_EXIT_HANDLER:
             return True  # what the tests need must be started, and stopped again
-        case Sender.TEST:
+        case ContactMaker.TEST:
             return effect.releases or not effect.may_leak
-        case Sender.REPORTER_THREAD if phase >= Phase.REPORTING:
+        case ContactMaker.REPORTER_THREAD if phase >= Phase.REPORTING:
             return True  # the reports of examined tests have waited until now
-        case Sender.PROJECT_THREAD | Sender.REPORTER_THREAD:
+        case ContactMaker.PROJECT_THREAD | ContactMaker.REPORTER_THREAD:
             return effect.in_fixture or not effect.may_leak
-        case Sender.LIBRARY_THREAD:
+        case ContactMaker.LIBRARY_THREAD:
             # It sends for all calls, so only the flag can allow it. Nobody has agreed to made-up data.
             return effect.are_all_allowed and not effect.history.has_made_up
-        case Sender.OTHER_EXIT_HANDLER:
+        case ContactMaker.OTHER_EXIT_HANDLER:
             return effect.releases or effect.is_allowed
-        case Sender.REPEAT_EXIT_HANDLER:
+        case ContactMaker.REPEAT_EXIT_HANDLER:
             return False  # without chaos it would not exist
         case _:
             assert_never(sender)
 
 
-def needs_notice(phase: Phase, sender: Sender, effect: Effect) -> bool:
+def needs_notice(phase: Phase, sender: ContactMaker, effect: ContactFacts) -> bool:
     """Whether the user must learn of a permitted contact. The gate cannot tell a flush from these cleanups and uploads."""
     if effect.releases or not effect.may_leak:
         return False
     match sender:
-        case Sender.CLEANUP | Sender.TEST_EXIT_HANDLER:
+        case ContactMaker.CLEANUP | ContactMaker.TEST_EXIT_HANDLER:
             return True
-        case Sender.REPORTER_THREAD:
+        case ContactMaker.REPORTER_THREAD:
             return phase >= Phase.REPORTING
-        case Sender.HOOK:
+        case ContactMaker.HOOK:
             return phase >= Phase.REPORTING and effect.in_code_under_test
         case _:
             return False

@@ -9,7 +9,7 @@
    request to the present *watcher*, which is the recorder of step 2 or the repeater of step 3.
 2. In the ordinary run, `mock_visits` records the call of `list_orders` as a *visit*. The Query with the mock's response is an
    *exchange*. After the test, each request is validated as DynamoDB would validate it.
-3. In the hidden run, `mock_repeats` repeats `list_orders`. The mock does not get these requests. A `Replay` responds with
+3. In the hidden run, `mock_repeats` repeats `list_orders`. The mock does not get these requests. A `MockedExamination` responds with
    variations of the recorded exchanges, such as a short page with a cursor. Code that ignores the cursor gets a finding.
 
 `mock_values` converts between a mock's values and the engine's JSON. The findings are only advice, because a mock shows neither

@@ -1,6 +1,6 @@
 """Repeats the mocked calls of a test at their entries, while that test runs again.
 
-It does for mocks what `repeating/examination.py` does for real tables. The requests of a repeat go to a `Replay` of the recorded
+It does for mocks what `repeating/examination.py` does for real tables. The requests of a repeat go to a `MockedExamination` of the recorded
 exchanges, and the test's own call still gets the responses of its mock. There is no cluster, so the engine runs in an event
 loop that this module starts.
 """
@@ -21,7 +21,7 @@ from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Result
 from trinamo.bugs.chaos.records.runs import Abandoned
 from trinamo.server.repeats.mocked.exchanges import Exchange
-from trinamo.server.repeats.mocked.replay import Replay
+from trinamo.server.repeats.mocked.replay import MockedExamination
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.sessions import Order
 from trinamo.testing.callers.causes import current_caller
@@ -74,7 +74,7 @@ class MockRepeats:
         self._lock = threading.Lock()
         self._wait: Callable[..., Any]
         """Runs a coroutine function in the engine's event loop, and returns its result."""
-        self._present: tuple[MockedCall, Replay]
+        self._present: tuple[MockedCall, MockedExamination]
         """The call that is being examined, and the replay that responds to its repeats."""
 
     @contextmanager
@@ -174,7 +174,7 @@ class MockRepeats:
             self._endings.provisionally(frame, subject.original or ()) as ending,
             closing(Services()) as services,
         ):
-            replay = Replay(self._suite, subject, call.exchanges, make_call)
+            replay = MockedExamination(self._suite, subject, call.exchanges, make_call)
             self._present = call, replay
             if self._wait(replay.session.examine):
                 # This is the result of the undisturbed repeat, with which the test's own call is compared.

@@ -12,7 +12,7 @@ DEPTH_MAX: Final = 24
 _CONDITIONS: Final = "boto3.dynamodb.conditions"
 
 
-class Values:
+class MockValues:
     """The values of one call. An object that is not JSON becomes a placeholder string, from which `restored` gets it back."""
 
     def __init__(self) -> None:

@@ -26,7 +26,7 @@ from trinamo.testing.chaos_adapter.calls.hazards import Hazards
 from trinamo.testing.chaos_adapter.calls.invocations import can_be_invoked
 from trinamo.testing.chaos_adapter.calls.visits import sender_of
 from trinamo.testing.chaos_adapter.mocks.mock_patches import MockCall, MockWatcher, watchers
-from trinamo.testing.chaos_adapter.mocks.mock_values import Values
+from trinamo.testing.chaos_adapter.mocks.mock_values import MockValues
 
 
 class MockedCall(NamedTuple):
@@ -35,7 +35,7 @@ class MockedCall(NamedTuple):
     subject: Subject
     function: CodeType
     exchanges: list[Exchange]
-    values: Values
+    values: MockValues
     modules: list[dict[str, Any]]
 
 
@@ -52,7 +52,7 @@ class _Visit:
     """One call from the test into the code under test."""
 
     arguments: Any
-    values: Values = attrs.Factory(Values)
+    values: MockValues = attrs.Factory(MockValues)
     answered: list[_Answered] = attrs.Factory(list)
 
 
@@ -146,7 +146,7 @@ class MockVisits:
         if stack.entry not in self._visits:
             names, rest, keywords, values = inspect.getargvalues(stack.entry)
             arguments = [values.get(name) for name in (*names, rest, keywords) if name]
-            self._visits[stack.entry] = _Visit(Values().plain(arguments))
+            self._visits[stack.entry] = _Visit(MockValues().plain(arguments))
         return self._visits[stack.entry]
 
     async def _awaited(self, request: SdkCall, pending: Any) -> Any:

@@ -20,7 +20,7 @@ from trinamo.testing.pytest_hooks.caller_headers import deselect, name_of
 from trinamo.testing.shared.cluster import SharedCluster
 
 
-class Handover:
+class HandoverPlugin:
     """A plugin of pytest that collects the findings from the notes of the tests, and writes the file at the end."""
 
     def __init__(self, folder: Path, summary: Summary, shared: SharedCluster, calls: Calls) -> None:

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.pools import LOW_LEVEL_THREADS
-from trinamo.testing.side_effects.contacts import Contact, Reach
+from trinamo.testing.side_effects.contacts import Contact, ContactReach
 from trinamo.testing.simulation.virtual.places import frames_from, is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
@@ -23,7 +23,7 @@ def on_contact(contact: Contact) -> None:
     __tracebackhide__ = True
     thread = current_thread()
     # A log, and a lock or a database that belongs to the test, are no side effects.
-    if thread is None or contact.reach in (Reach.TEST, Reach.LOG):
+    if thread is None or contact.reach in (ContactReach.TEST, ContactReach.LOG):
         return
     if contact.new_socket is not None:
         contact.new_socket.close()  # libraries close it only after an `OSError`
