@@ -9,7 +9,7 @@ from trinamo.bugs.chaos.pages.remainders import graded_by_use
 from trinamo.bugs.chaos.records.plans import USUAL, Plan
 from trinamo.bugs.chaos.records.runs import Run
 from trinamo.bugs.chaos.suite import Suite
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.operations import service_of
 from trinamo.server.layers.callers import read_sender

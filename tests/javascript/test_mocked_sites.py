@@ -4,7 +4,7 @@ import pytest
 
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.sources.sources import Sources
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.repeats.mocked.sites import MockedSites
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.subjects import with_sources

@@ -9,7 +9,7 @@ import trio
 import trinamo.testing
 from server.test_sandbox_triggers import Function, opened
 from testing.test_triggers import Recorder, ids, put, table
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.functions import NotInvoked
 from trinamo.triggers import mapping_of
 

@@ -8,8 +8,8 @@ from structlog.testing import capture_logs
 from server.test_sandboxes import outside
 from trinamo.bugs.findings.model import Location
 from trinamo.bugs.findings.senders import Sender
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
-from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import DYNAMODB, JSON_1_0, Admission, ApiRequest
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.server.layers import callers

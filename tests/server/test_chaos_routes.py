@@ -12,7 +12,7 @@ from server.test_sandboxes import item, outside
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.sources.sources import Sources
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
 from trinamo.server.repeats.effects import SAME_KIND_MAX, EffectLog, ReportedEffect

@@ -7,7 +7,7 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, replica, restart, running, until
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import Store
 from trinamo.partition.host.membership_changes import LEARNER_LAG_MAX
 from trinamo.partition.replica.bounds import Bounds

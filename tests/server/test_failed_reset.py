@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.testing import cluster as started
 from upstream.engines import table
 

@@ -21,7 +21,7 @@ from server.test_processes import TABLE
 from trinamo.base import OperatingError
 from trinamo.cluster.records import NodeState
 from trinamo.faults.verbs import read_verb
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.config import Config
 from trinamo.server.launch.serve import single_cause
 from trinamo.server.nodes import engine

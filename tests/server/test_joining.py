@@ -16,7 +16,7 @@ from cluster.clusters import until
 from trinamo.base import LinkDown, NodeId
 from trinamo.cluster.records import NodeRecord, Topology, node_number
 from trinamo.cluster.topology import NodeRefused
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.config import Config

@@ -7,7 +7,8 @@ import trio
 
 from dynamodb.support.backing_up import database
 from server.runs import STREAM, User, item
-from trinamo.gateway.control_routes import BadControlRequest, Signer
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import Signer
 from trinamo.server.control.named_snapshots import NAMED_MAX
 from trinamo.server.service.control_api import routes_of
 from trinamo.server.triggers.triggers import TriggerSpec, with_unique_names

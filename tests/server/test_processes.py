@@ -15,8 +15,9 @@ from gateway.http.raw_client import parse
 from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.records import SYSTEM_PARTITION, NodeRecord, Topology
 from trinamo.gateway.connections import ServerStatistics
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
-from trinamo.gateway.control_routes import BadControlRequest, Signer
+from trinamo.gateway.control_routes import Signer
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.gateway.http.request_log import ENTRIES_MAX, RequestLog, Subject
 from trinamo.lsm import MemoryStorage

@@ -13,7 +13,8 @@ from permissions.requests import allow, policy
 from server.runs import STREAM, Run, User, in_sandbox, item, running, table
 from server.test_processes import processes
 from server.test_sandboxes import INITIAL, NAMESPACES, code_of
-from trinamo.gateway.control_routes import BadControlRequest, Signer
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import Signer
 from trinamo.model.tables.specs import table_address
 from trinamo.raft import Entry
 from trinamo.server.checkpoints import contents, sets

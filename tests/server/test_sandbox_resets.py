@@ -11,7 +11,7 @@ from dynamodb.support.scaling import creation, named, policy
 from server.test_processes import processes
 from server.test_sandboxes import INITIAL, NAMESPACES, Client, code_of
 from trinamo.base import OutcomeUnknown
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.tables.specs import table_address
 from trinamo.raft import Entry
 from trinamo.server.calls import call

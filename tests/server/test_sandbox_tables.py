@@ -22,7 +22,7 @@ from server.test_sandbox_property import (
     send,
 )
 from server.test_sandboxes import Client, code_of
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.partition.reads import changed_keys
 from trinamo.server.init.tables import InitialReplica, InitialReplicas

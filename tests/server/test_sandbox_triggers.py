@@ -8,7 +8,7 @@ import trio
 from cli.test_triggers import listening
 from dynamodb.support.backing_up import ARN
 from server.test_sandboxes import NAMESPACES, TABLE, Client, item, outside
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.call_hold import RUNNING_WAIT_MAX_S
 from trinamo.server.triggers.triggers import TriggerSpec
 

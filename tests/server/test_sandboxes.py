@@ -15,7 +15,7 @@ from dynamodb.support.backing_up import ALL, ARN, Db, database, defined, keys
 from dynamodb.support.server import serving
 from permissions.requests import allow, policy
 from trinamo.client.control import ControlClient, ControlRefused
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.lsm.rocks import _Cursor
 from trinamo.model.requests.errors import ApiError

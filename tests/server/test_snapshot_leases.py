@@ -10,7 +10,7 @@ from trio.testing import MockClock
 
 from cluster.clusters import running
 from trinamo.base import NodeId, OutcomeUnknown
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import MemoryStorage
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.snapshots import HOLD_S, RENEW_AFTER_S, SNAPSHOTS_MAX, requests_held

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from sim.test_stale_assignments import N1, N2, N3
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.service.control_api import routes_of
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.world.deterministic import run_deterministically

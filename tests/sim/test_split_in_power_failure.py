@@ -8,7 +8,7 @@ import pytest
 import trio
 
 from trinamo.base import NodeId
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.selfcheck.simulator.workloads.workload import declare
 from trinamo.sim.cluster import SimulatedCluster

@@ -10,7 +10,7 @@ from trio.testing import MockClock
 from cluster.clusters import HERE, crash, node, restart, running, spec, until
 from trinamo.base import NodeId
 from trinamo.cluster.records import NodeState
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.config import Config

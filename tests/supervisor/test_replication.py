@@ -8,7 +8,7 @@ import trio
 
 from dynamodb.support.regions import AP, EU, INDEXED, NAME, US, global_table, item, key
 from trinamo.faults import InvalidFault
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm.layout import Kind
 from trinamo.partition.messages.replication import Replicate
 from trinamo.partition.messages.requests import PUT, ItemWrite

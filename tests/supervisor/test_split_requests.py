@@ -21,7 +21,7 @@ from supervisor.test_late_workers import backfill_records
 from supervisor.test_splitting import led
 from trinamo.base import LinkDown, WorkIsOver
 from trinamo.cluster import Router
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import Kind
 from trinamo.partition.messages.expiry import DeleteExpired
 from trinamo.partition.messages.feed import AdvanceCursors, ReadCursors

@@ -17,7 +17,7 @@ from trinamo.base import NodeId, NotLeader, PartitionId, WrongEpoch
 from trinamo.cluster import CatalogView, PartitionRecord, Router, Unroutable
 from trinamo.cluster.transitions import complete_index
 from trinamo.gateway.clustered.items import ClusterItems
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.database import Action, Put, Token
 from trinamo.model.requests.token_content import TokenContent
 from trinamo.model.tables.keys import KeyAttribute, KeySchema, encode_put_key

@@ -20,7 +20,7 @@ from supervisor.splits import (
 )
 from supervisor.test_splitting import led
 from trinamo.cluster import Unroutable
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import MemoryStorage
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill

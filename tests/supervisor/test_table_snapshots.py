@@ -17,7 +17,7 @@ from supervisor.test_table_copies import back_up, recover
 from trinamo.actor import Request
 from trinamo.base import DeadlineExceeded, OperatingError, OutcomeUnknown, WrongEpoch
 from trinamo.cluster import Catalog, PartitionRecord, Router
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.database import Put
 from trinamo.model.tables.keys import KeyAttribute, encode_put_key
 from trinamo.model.tables.specs import IndexSpec, Projection, TableSpec, TableStatus

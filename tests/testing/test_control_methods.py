@@ -10,7 +10,7 @@ import freezegun
 import pytest
 
 import trinamo.testing
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 from trinamo.usage.meter import RECORDINGS_MAX
 

@@ -4,7 +4,7 @@ import pytest
 
 import trinamo.testing
 from trinamo.access.operations import OperationEffect
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.requests.operations import SERVICES
 from trinamo.server.remote import Remote
 from trinamo.server.service.control_api import routes_of

@@ -12,7 +12,7 @@ from structlog.testing import capture_logs
 from cluster.clusters import running
 from dynamodb.support.server import serving
 from trinamo.cli.main import run
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http import sigv4
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.model.requests.signing import Credentials, sign, stamp

@@ -32,15 +32,8 @@ import orjson
 from trinamo.base import Tree
 from trinamo.base.nesting import load_json
 from trinamo.gateway.caller import Caller
-from trinamo.gateway.control_routes import (
-    BadControlRequest,
-    ControlRequest,
-    Route,
-    RouteTable,
-    Scope,
-    Signer,
-    json_response,
-)
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, RouteTable, Scope, Signer, json_response
 from trinamo.gateway.http.account_endpoints import AccountRequest
 from trinamo.gateway.http.background import OPERATOR_HEADER
 from trinamo.gateway.http.keyring import KeyHolder, SandboxCaller

@@ -12,12 +12,9 @@ import attrs
 import orjson
 
 from trinamo.base import Tree
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import JSON
 from trinamo.gateway.http.responses import Answer
-
-
-class BadControlRequest(Exception):
-    """A control request that cannot be performed. `str(error)` is one line for the user."""
 
 
 class Scope(enum.Enum):

@@ -6,8 +6,9 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from gateway.http.raw_client import Response, post, running
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_router import ControlPolicy
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.model.requests.errors import ApiError, throttled

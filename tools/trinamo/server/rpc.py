@@ -28,7 +28,7 @@ from trinamo.actor.forwarding import on_behalf_of
 from trinamo.base import LinkDown, NodeId, OperatingError, OutcomeUnknown, Stopped, WireError
 from trinamo.base.log import Logger
 from trinamo.base.release import RELEASE
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.wire import Message, decode_payload
 from trinamo.world import World
 

@@ -42,7 +42,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from trinamo.faults import InvalidFault
-    from trinamo.gateway.control_routes import BadControlRequest
+    from trinamo.gateway.control_errors import BadControlRequest
     from trinamo.model.requests.errors import ApiError
     from trinamo.testing.clusters.used import Usage
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
@@ -75,7 +75,7 @@ __all__ = [
 
 _MODULES = {
     "ApiError": "trinamo.model.requests.errors",
-    "BadControlRequest": "trinamo.gateway.control_routes",
+    "BadControlRequest": "trinamo.gateway.control_errors",
     "BadMapping": "trinamo.triggers",
     "InvalidFault": "trinamo.faults",
     "DirectoryError": "trinamo.testing.in_process",

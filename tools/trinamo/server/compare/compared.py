@@ -7,7 +7,8 @@ from pathlib import Path
 import trio
 
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.compare.comparison import Comparison, Local

@@ -5,7 +5,8 @@ from typing import Any
 
 from trinamo.base import OperatingError, Tree
 from trinamo.cluster import TableRecord
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
 from trinamo.server.control.live_cluster import LiveCluster

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
 from trinamo.faults import InvalidFault
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.node.node import Node
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.rpc import Function, Processes

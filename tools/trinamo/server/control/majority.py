@@ -19,7 +19,7 @@ from trinamo.base import OperatingError, OutcomeUnknown, StorageError, WrongEpoc
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView, PartitionRecord
 from trinamo.cluster.router import LEADERLESS_MAX_S, Unroutable
 from trinamo.cluster.tasks import for_each
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.node.node import Node

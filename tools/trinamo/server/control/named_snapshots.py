@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 
 from trinamo.base import StorageError, Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.control.live_cluster import LiveCluster, everywhere
 from trinamo.server.control.snapshot_file import Snapshot, SnapshotReader, Unreadable, encode
 from trinamo.world.folder import Folder

@@ -18,7 +18,8 @@ from trinamo.base.nesting import load_json
 from trinamo.cluster import TableRecord
 from trinamo.cluster.past import HistoryBounds, Past, PastItem, moment_of, read_bounds
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Signer
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Signer
 from trinamo.gateway.database import StoredItem, Table, Unread
 from trinamo.model.backups.backup_errors import ambiguous_time
 from trinamo.model.backups.backups import Window

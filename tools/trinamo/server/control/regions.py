@@ -12,7 +12,8 @@ from trinamo.cluster.global_tables import journal_of, members_of, witness_of
 from trinamo.cluster.tasks import for_each
 from trinamo.faults import Fault
 from trinamo.faults.regions import RegionFaults
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.model.tables.keys import decode_key
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.values.items import decode_item

@@ -21,7 +21,7 @@ from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import decode_record, encode_record
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets, targets_replaced
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node

@@ -7,7 +7,8 @@ from typing import Any, Final
 from trinamo.base import Tree
 from trinamo.cluster import CatalogView, PartitionRecord, TableRecord
 from trinamo.cluster.records import IndexRecord
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
 from trinamo.model.requests.errors import ApiError

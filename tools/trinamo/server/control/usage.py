@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.scaling.targets import READ, WRITE, TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node

@@ -4,7 +4,8 @@ from typing import Final
 
 from trinamo.access.namespaces import Namespace
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.usage.costs import RUNS, RUNS_MAX
 from trinamo.usage.meter import RECORDINGS_MAX

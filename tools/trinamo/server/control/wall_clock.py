@@ -13,7 +13,8 @@ from trinamo.base.log import Logger
 from trinamo.base.text import duration_text
 from trinamo.cluster.catalog import Catalog, CatalogChange
 from trinamo.cluster.records import Counters
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.node.node import Node
 from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere, live_node

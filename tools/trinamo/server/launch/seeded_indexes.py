@@ -5,7 +5,7 @@ from functools import partial
 from typing import Final
 
 from trinamo.base import OperatingError
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.partition.messages.indexes import WaitForIndex
 from trinamo.server.control.live_cluster import LiveCluster, live_node

@@ -15,7 +15,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import NodeRefused, with_new_node
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.node.node import Node, NodeConfig
 from trinamo.server.config import NODES_MAX, Config
 from trinamo.server.control.live_cluster import LiveCluster

@@ -25,7 +25,7 @@ from trinamo.base import LinkDown, NodeId, OperatingError, PartitionId, StorageD
 from trinamo.base.log import Logger
 from trinamo.cluster.records import NodeRecord, Topology, encode_record
 from trinamo.cluster.topology import NodeRefused, with_joining_node
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.web_pages import is_loopback
 from trinamo.lsm import DirectoryStorage, MemoryStorage, Store
 from trinamo.server.control.live_cluster import LiveCluster, has_quorum_contact, live_node

@@ -14,7 +14,7 @@ import trio
 from trinamo.base import NodeId, OperatingError, PartitionId, StorageDamaged
 from trinamo.base.log import Logger
 from trinamo.cluster.records import Topology
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage, Store
 from trinamo.node.node import Node
 from trinamo.partition.host.rejoining import REQUEST_PAUSE_S

@@ -14,7 +14,7 @@ from trinamo.base import OperatingError, Stopped, StorageError
 from trinamo.base.collector import collect_if_cheap
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm.memory import MemoryEngine
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_applied

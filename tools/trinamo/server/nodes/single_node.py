@@ -9,7 +9,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import Topology
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage
 from trinamo.node.node import Node
 from trinamo.server.control.live_cluster import has_quorum_contact

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
 from trinamo.base import Tree
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_members import member, optional
-from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.callers import TEXT_SIZE_MAX, as_field

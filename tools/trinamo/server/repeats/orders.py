@@ -16,8 +16,8 @@ from trinamo.base import Tree
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Origin, Result
 from trinamo.bugs.chaos.records.runs import Abandoned
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_members import member, optional
-from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.callers import read_sender
 from trinamo.server.repeats.effects import ReportedEffect, effect_of
 from trinamo.server.repeats.sessions import Order

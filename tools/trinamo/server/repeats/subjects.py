@@ -27,8 +27,8 @@ from trinamo.bugs.findings.model import Location
 from trinamo.bugs.findings.names import event_names
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.sources.sources import Sources
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_members import member
-from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.server.layers.behaviors.recent_writes import LAG_S, WRITES_MAX

@@ -8,14 +8,8 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import (
-    BadControlRequest,
-    ControlRequest,
-    Route,
-    RouteHandler,
-    Scope,
-    not_found_if_empty,
-)
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, RouteHandler, Scope, not_found_if_empty
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.server.sandboxes.sandbox_triggers import WAIT_MAX_S
 from trinamo.server.sandboxes.sandboxes import TTL_S, NoSandbox, Sandboxes

@@ -18,7 +18,7 @@ import trio
 from trinamo.access.operations import OperationEffect, row_of
 from trinamo.base import Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.keyring import ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn

@@ -12,7 +12,7 @@ import trio
 
 from trinamo.base import Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import table_address
 from trinamo.server.calls import call

@@ -23,7 +23,7 @@ from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.actor import keep_running
 from trinamo.base import OperatingError, Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -23,7 +23,7 @@ from trinamo.actor import keep_running
 from trinamo.base import NodeId
 from trinamo.cluster import Tables
 from trinamo.cluster.records import TableRecord
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.keyring import initial_account
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.tables.specs import TableAddress, table_address

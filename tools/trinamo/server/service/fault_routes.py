@@ -10,7 +10,8 @@ from trinamo.base import OperatingError, Tree
 from trinamo.faults import Fault, InvalidFault, Kind
 from trinamo.faults.selection import split_table_arn, within
 from trinamo.faults.verbs import read_verb
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.service.cluster import Cluster
 

@@ -1,7 +1,8 @@
 """The control requests `/_trinamo/nodes`, which add and remove nodes."""
 
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.service.cluster import Cluster
 
 

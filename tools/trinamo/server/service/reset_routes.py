@@ -13,7 +13,8 @@ import trio
 
 from trinamo.base import Tree
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.named_snapshots import is_named, no_snapshot
 from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.snapshots import Snapshots

@@ -25,7 +25,7 @@ import trio
 from trinamo.base import Tree
 from trinamo.base.log import Logger
 from trinamo.gateway.connections import ByteStream
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.hold_messages import HOLD, MAY_RESTART, RESTORED
 from trinamo.world import Clock
 

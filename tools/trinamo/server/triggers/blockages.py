@@ -14,7 +14,7 @@ import orjson
 
 from trinamo.base import Tree
 from trinamo.base.text import printable
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.shard_reader import Pause
 from trinamo.triggers import Delivery
 from trinamo.triggers.delivery import Record, sequence_number

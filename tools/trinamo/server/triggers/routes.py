@@ -5,7 +5,8 @@ from typing import Final
 
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.triggers.functions import TIMEOUT_S
 from trinamo.world import Clock

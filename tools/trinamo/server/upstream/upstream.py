@@ -11,7 +11,8 @@ from trinamo.access.batches import processed_request
 from trinamo.access.operations import OperationEffect
 from trinamo.base import Tree
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.operations.tables.describe_endpoints import endpoints_of
 from trinamo.gateway.request_faults import Billing

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.testing.clusters.running import RunningCluster
 from trinamo.testing.clusters.sandboxed import SandboxedCluster
 from trinamo.testing.pytest_hooks.modes import Setting

@@ -21,7 +21,7 @@ from trinamo.cli.run.chaos_adapter.failures import Failures
 from trinamo.cli.run.chaos_adapter.reports import Reports, diverted
 from trinamo.cli.run.execution import Command, Execution
 from trinamo.cli.run.wishes import Wishes
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Layer, Place
 from trinamo.testing.chaos_adapter.isolation.gate_notices import possible_leaks_in

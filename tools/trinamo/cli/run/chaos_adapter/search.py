@@ -38,7 +38,7 @@ from trinamo.cli.run.chaos_adapter.serial_runners import has_parallel_tests, may
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.layers.chain import Place
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.templates.deployment import read_deployment

@@ -8,7 +8,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
 from trinamo.base import OperatingError, Stopped
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock

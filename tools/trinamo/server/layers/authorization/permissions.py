@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 from trinamo.base import NodeId, OperatingError, Tree
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
 from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRequest
 from trinamo.gateway.http.sigv4 import Credentials, Secret

@@ -3,7 +3,8 @@
 from typing import Protocol, runtime_checkable
 
 from trinamo.base import Tree
-from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope
+from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.layers.chain import Layers, Place
 
 

@@ -16,7 +16,7 @@ import trio
 from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Subject
 from trinamo.bugs.findings.senders import Sender
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.layers.behaviors.engine import can_be_copied
 from trinamo.server.layers.callers import read_sender
 from trinamo.server.repeats.effects import EffectLog, ReportedEffect

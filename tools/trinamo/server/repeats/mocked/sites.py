@@ -12,8 +12,8 @@ from trinamo.bugs.chaos.coverage import name_of
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.runs import Site
 from trinamo.bugs.findings.senders import Sender
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_members import member
-from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.server.layers.callers import as_field, read_sender
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.mocked.validation import OPERATIONS

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.selfcheck.simulator.workloads.requests import POLL_S, WorkloadContext
 from trinamo.selfcheck.simulator.workloads.streams.delivery_checker import Record
 from trinamo.server.triggers.blockages import Blockages
