@@ -22,5 +22,9 @@ export const lastSetBack = () => status.clock_set_back;
 // Returns a function that says whether the source that it gets is another than in its last call. The first one is.
 export function sourceWatch() {
   let known;
-  return (...parts) => known !== (known = JSON.stringify(parts));
+  return (...parts) => {
+    const earlier = known;
+    known = JSON.stringify(parts);
+    return known !== earlier;
+  };
 }
