@@ -59,8 +59,9 @@ def test_a_clean_run_of_chaos_and_the_adviser_has_three_lines(tmp_path):
     assert verdict == "no findings"
     assert examined.startswith("chaos examined 1 test, ")
     assert "; the adviser examined 2 tests, " in examined
-    assert (
-        rest == "  did not examine 1 test, 1 request site, 1 call with side effects (-vv says which and why)"
+    assert rest == (
+        "  did not examine 1 test, 1 request site, 1 call with side effects;"
+        " tried: lost_answer, and no other behavior (-vv says which and why)"
     )
     assert "DeleteItem at app.py:11" in "".join(report(tmp_path, "-vv", "-k", "not list"))
 
@@ -72,7 +73,7 @@ def test_a_run_without_a_verdict_gives_its_reasons(tmp_path):
 
 
 def test_advice_that_is_rarely_a_bug_takes_one_line(tmp_path):
-    _, line, _, totals, _ = report(tmp_path, "-k", "list")
+    _, line, _, totals, _, _ = report(tmp_path, "-k", "list")
     assert line.startswith("app.py:15: advice: ")
     assert (line.rpartition(" ")[2], totals) == ("[short_pages]", "1 finding: 0 confirmed, 1 advice")
     assert "LastEvaluatedKey" in "".join(report(tmp_path, "-vv", "-k", "list"))

@@ -207,8 +207,11 @@ class Coverage:
         if calls := sum(not each.startswith(_FIXTURE) for each in self.effects):
             yield f"{counted(calls, 'call')} with side effects"
 
-    def remarks(self) -> Iterator[str]:
+    def remarks(self, *, has_all_kinds: bool) -> Iterator[str]:
         """Say in few words what else makes "no findings" mean less."""
+        if not has_all_kinds:
+            tried = ", ".join(sorted(self.kinds))
+            yield f"tried: {tried}, and no other behavior" if tried else "disturbed no request"
         if self.unfinished:
             yield f"left {counted(len(self.unfinished), 'check')} unfinished"
         if self.untried:

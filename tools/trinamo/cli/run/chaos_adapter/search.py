@@ -270,7 +270,14 @@ class Search:
             in_files = run_command(hidden.command.arguments, finding.kind, tests, for_file=True)
             summary.add(attrs.evolve(finding, repeat=repeat, repeat_in_files=in_files))
         summary.accounts.append(
-            texts.account_of(coverage, self._tests, hidden.count, self._mocked.tests, self._unrepeated)
+            texts.account_of(
+                coverage,
+                self._tests,
+                hidden.count,
+                self._mocked.tests,
+                self._unrepeated,
+                has_all_kinds=not self._wishes.chaos_only,
+            )
         )
         may_overlap = self._reruns.overlap.may_have_hidden_sites(coverage) or (
             self._reruns.overlap.has_moved_items and has_parallel_tests(self._runner_arguments(), Path.cwd())

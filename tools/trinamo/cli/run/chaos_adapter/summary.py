@@ -38,12 +38,14 @@ def account_of(
     executions: int,
     mocked: set[str],
     unrepeated: Mapping[str, str],
+    *,
+    has_all_kinds: bool,
 ) -> Account:
     """`executions` counts the hidden ones, and `mocked` names the examined tests with mocks."""
     examined = sum(not each.flaw and any(map(coverage.has_examined, each.sites)) for each in tests.values())
     examined += len(mocked - {each.name for each in tests.values()})
     skipped = sum(each.flaw in _FLAWS for each in tests.values())
-    remarks = list(coverage.remarks())
+    remarks = list(coverage.remarks(has_all_kinds=has_all_kinds))
     if unknown := {site for each in tests.values() for site in each.sites if not site.lines}:
         remarks.append(f"finds fewer bugs at {counted(len(unknown), 'site')} without a known line of code")
     return Account(

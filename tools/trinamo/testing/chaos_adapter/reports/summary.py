@@ -154,7 +154,7 @@ class Summary:
         gaps = [counted(skipped, "test")] * bool(skipped) + list(coverage.gaps())
         if unknown := sum(each.get("unknown", 0) for each in notes):
             gaps.append(f"{counted(unknown, 'request')} of another process or SDK")
-        remarks = list(coverage.remarks())
+        remarks = list(coverage.remarks(has_all_kinds=self._has_all_kinds))
         if again := sum(each.get("ran again", False) for each in notes):
             remarks.append(f"ran {counted(again, 'test')} with side effects once more")
         return Account(examined, list(self._details()), gaps, remarks, has_errors=bool(coverage.errors))
