@@ -1,15 +1,16 @@
 """Which Pythons `.ci/run` chooses, and what it reports. Small scripts take the place of the Pythons and of the steps."""
 
 import re
-import runpy
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+from trinamo.lsm.remedy import NEWEST_PYTHON
+
 ROOT = Path(__file__).resolve().parents[2]
-NEWEST = "{}.{}".format(*runpy.run_path(str(ROOT / "tools/environment.py"))["NEWEST_PYTHON"])
+NEWEST = "{}.{}".format(*NEWEST_PYTHON)
 PYTHON = """case $1$2 in
     -c*print*) echo {version} ;;
     *environment.py*) bin=.venv$TRINAMO_VENV_SUFFIX/bin; [ -e $bin ] || (mkdir -p $bin; cp "$0" $bin/python); exit {status} ;;

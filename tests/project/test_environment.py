@@ -4,10 +4,10 @@ import importlib.metadata
 import json
 import os
 import re
-import runpy
 import shutil
 import subprocess
 import sys
+import tomllib
 import venv
 from pathlib import Path
 
@@ -19,30 +19,40 @@ from packaging.utils import canonicalize_name
 ROOT = Path(__file__).resolve().parents[2]
 
 
+def lock_lines() -> list[str]:
+    return [
+        line for line in (ROOT / "requirements.lock").read_text().splitlines() if not line.startswith("#")
+    ]
+
+
 def locked() -> dict[str, str]:
-    lines = (ROOT / "requirements.lock").read_text().splitlines()
-    pins = [line.split("==") for line in lines if not line.startswith("#")]
+    pins = [line.partition(";")[0].split("==") for line in lock_lines()]
     return {canonicalize_name(name): version for name, version in pins}
 
 
-def required(purpose: str) -> list[Requirement]:
-    return list(map(Requirement, runpy.run_path(str(ROOT / "tools/environment.py"))["requirements"](purpose)))
+def required(*groups: str) -> list[Requirement]:
+    """Return the project's dependencies and those of the groups."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
+    found = list(map(Requirement, project["project"]["dependencies"]))
+    for group in groups:
+        for each in project["dependency-groups"][group]:
+            found += [Requirement(each)] if isinstance(each, str) else required(each["include-group"])
+    return found
 
 
-def test_each_command_installs_only_what_it_needs() -> None:
-    names = {"trio", "pytest", "awscli", "mkdocs-material", "mypy", "ruff", "vega_datasets"}
-    found = [names & {each.name for each in required(purpose)} for purpose in ("dev", "quick", "test")]
-    assert found == [{"trio"}, {"trio", "pytest"}, names]
+def test_lock_holds_names_versions_and_markers_only() -> None:
+    for line in lock_lines():
+        assert re.fullmatch(r"[A-Za-z0-9_.-]+==[0-9][0-9a-z.]*(; \w+ \S+ '[\w.]+')?", line)
 
 
-def test_lock_holds_names_and_versions_only() -> None:
-    for line in (ROOT / "requirements.lock").read_text().splitlines():
-        assert line.startswith("#") or re.fullmatch(r"[A-Za-z0-9_.-]+==[0-9][0-9a-z.]*", line)
+def test_numpy_is_locked_only_where_that_version_has_a_wheel() -> None:
+    [numpy] = (each for each in map(Requirement, lock_lines()) if each.name == "numpy")
+    assert [numpy.marker.evaluate({"python_version": each}) for each in ("3.14", "3.15")] == [True, False]
 
 
 def test_lock_pins_every_dependency_within_its_range() -> None:
     pins = locked()
-    for requirement in required("test"):
+    for requirement in required("dev"):
         assert requirement.specifier.contains(pins[canonicalize_name(requirement.name)]), requirement
 
 
@@ -68,7 +78,7 @@ def test_rocksdict_is_required_where_it_has_a_wheel(
 ) -> None:
     names = ("python_version", "implementation_name", "sys_platform", "platform_machine")
     platform = dict(zip(names, (python, implementation, system, machine), strict=True))
-    [rocksdict] = (each for each in required("test") if each.name == "rocksdict")
+    [rocksdict] = (each for each in required() if each.name == "rocksdict")
     assert rocksdict.marker.evaluate(platform) is has_wheel
 
 
@@ -199,6 +209,60 @@ def test_dev_sets_up_again_after_the_lock_file_changed(tmp_path: Path) -> None:
     assert run.stderr.startswith("setting up .venv for tools/dev")
     again = subprocess.run([project / "tools" / "dev"], capture_output=True, text=True, check=True)
     assert again.stderr == ""
+
+
+def set_up(project: Path, purpose: str, pip: str = "") -> tuple[int, list[str], list[str]]:
+    """Return the status, the messages and the installations of a set-up. The shell code `pip` takes the place of pip."""
+    python, log = project / ".venv/bin/python", project / "log"
+    python.parent.mkdir(parents=True, exist_ok=True)
+    python.write_text(f'#!/bin/sh\necho "$*" >>"{log}"\ncase "$*" in {pip} esac\n')
+    python.chmod(0o755)
+    log.write_text("")
+    command = [sys.executable, project / "tools/environment.py", purpose]
+    ended = subprocess.run(command, env={"PATH": os.environ["PATH"]}, capture_output=True, text=True)
+    assert ended.stdout == ""
+    installations = [line for line in log.read_text().splitlines() if "--constraint" in line]
+    return ended.returncode, ended.stderr.splitlines(), installations
+
+
+@pytest.mark.slow
+def test_each_command_installs_only_what_it_needs(tmp_path: Path) -> None:
+    names = {"trio", "pytest", "awscli", "mkdocs-material", "mypy", "ruff", "vega_datasets"}
+    found = []
+    for purpose in "dev", "quick", "test":
+        _, _, installations = set_up(copy_scripts(tmp_path / purpose), purpose)
+        groups = [
+            line.rpartition(":")[2] for line in installations if "--group" in line and "--no-deps" not in line
+        ]
+        found.append(names & {each.name for each in required(*groups)})
+    assert found == [{"trio"}, {"trio", "pytest"}, names]
+
+
+@pytest.mark.slow
+def test_the_quick_set_up_goes_on_without_a_wheel_of_ion(tmp_path: Path) -> None:
+    no_wheel = "*--only-binary*:ion) echo no wheel >&2; exit 1 ;;"
+    status, [_, note], installations = set_up(copy_scripts(tmp_path), "quick", no_wheel)
+    assert (status, "amazon-ion was not installed" in note) == (0, True)
+    assert re.search("--no-deps .*:datasets$", installations[-1])
+
+
+@pytest.mark.slow
+def test_packages_are_installed_again_after_an_interruption_until_that_succeeds(tmp_path: Path) -> None:
+    project = copy_scripts(tmp_path)
+    failure, interruption = "*--editable*) exit 1 ;;", "*--editable*) kill -9 $PPID ;;"
+    runs = [set_up(project, "dev", pip) for pip in (failure, interruption, failure, "")]
+    runs.append(set_up(project, "test"))
+    found = [(status, "--ignore-installed" in installation) for status, _, [installation] in runs]
+    assert found == [(1, False), (-9, False), (1, True), (0, True), (0, False)]
+
+
+@pytest.mark.slow
+def test_a_renewed_lock_has_the_installed_versions_and_keeps_its_markers(tmp_path: Path) -> None:
+    lock = copy_scripts(tmp_path) / "requirements.lock"
+    lock.write_text("# head\na_b==1\nc==1; os_name == 'posix'\nd==1; os_name == 'nt'\ngone==1\n")
+    assert set_up(tmp_path, "lock", "*freeze*) printf '%s\\n' A.b==2 c==2 new==2 ;;")[0] == 0
+    assert (tmp_path / ".venv/constraints.txt").read_text() == "d==1; os_name == 'nt'\ngone==1"
+    assert lock.read_text() == "# head\nA.b==2\nc==2; os_name == 'posix'\nd==1; os_name == 'nt'\nnew==2\n"
 
 
 @pytest.mark.soak
