@@ -30,6 +30,17 @@ UPDATES = {
             "Expected": {"guests": {"ComparisonOperator": "LT", "Value": NINE}},
         },
     ),
+    "legacy with nulls": (
+        "UpdateItem",
+        {
+            "Key": KEY,
+            "AttributeUpdates": {
+                "stage": {"Action": None, "Value": OPEN},
+                "guests": {"Action": "ADD", "Value": {"L": None} | ONE},
+            },
+            "Expected": {"guests": {"ComparisonOperator": "LT", "Value": NINE, "Exists": None}},
+        },
+    ),
     "partiql": (
         "ExecuteStatement",
         {
@@ -65,6 +76,7 @@ def test_a_quote_is_in_the_users_form():
     quotes = [quoted(with_expressions(sent(*each), SCHEMA), "UpdateExpression") for each in UPDATES.values()]
     assert quotes == [
         "SET stage = :open ADD guests :one",
+        "stage, guests (AttributeUpdates)",
         "stage, guests (AttributeUpdates)",
         UPDATES["partiql"][1]["Statement"],
     ]

@@ -75,11 +75,18 @@ def _of_legacy_members(part: Access) -> Access:
     found, any_of = Placeholders(), part.members.get("ConditionalOperator") == "OR"
     for name, expression in _EXPRESSION_OF.items():
         if given := part.members.get(name):
-            members[expression] = syntax.print_tree(_tree(name, given, found, any_of=any_of))
-    values = read_attributes(deepcopy(found.values))
+            members[expression] = syntax.print_tree(_tree(name, _without_nulls(given), found, any_of=any_of))
+    values = read_attributes(found.values)
     if values.error is not None:
         return part
     return part._replace(members=members | _placeholders(found.names, values.tree), original=part)
+
+
+def _without_nulls(given: Any) -> Any:
+    """Return a copy as the translators get it from the database, for which a member that is null is absent."""
+    if isinstance(given, dict):
+        return {name: _without_nulls(each) for name, each in given.items() if each is not None}
+    return list(map(_without_nulls, given)) if isinstance(given, list) else given
 
 
 def _tree(member: str, given: Any, found: Placeholders, *, any_of: bool) -> syntax.SyntaxTree:
