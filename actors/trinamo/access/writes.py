@@ -9,6 +9,7 @@ from typing import Any, Literal, NamedTuple
 import orjson
 
 from trinamo.access.accesses import Access, Action
+from trinamo.access.pages import equated
 from trinamo.base import ReadOnlyTree
 from trinamo.expressions import compile_condition, syntax
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
@@ -142,6 +143,16 @@ def named_attributes(part: Access, *members: str) -> set[str]:
 
 def _attributes_in(tree: Node, part: Access) -> set[str]:
     return {attribute_of(each, part) for each in nodes(tree) if isinstance(each, Path)}
+
+
+def equated_attributes(part: Access) -> set[str]:
+    """Return the top-level attributes that must equal a value for a write to take effect."""
+    text = part.members.get("ConditionExpression")
+    match text and parse_condition_text(text):
+        # The delete of a missing item has no effect. The condition of every DELETE statement allows it.
+        case syntax.Or((FunctionCall("attribute_not_exists"), rest)) if part.action is Action.DELETE:
+            text = syntax.print_tree(rest)
+    return equated(text, part.members) if text else set()
 
 
 def upper_bounds(part: Access) -> Iterator[tuple[str, dict[str, Any]]]:

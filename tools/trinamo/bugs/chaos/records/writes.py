@@ -11,9 +11,8 @@ from typing import Final
 import orjson
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.access.pages import equated
 from trinamo.access.statements import attributes_of
-from trinamo.access.writes import assigned_values, named_attributes
+from trinamo.access.writes import assigned_values, equated_attributes, named_attributes
 from trinamo.bugs.chaos.records.runs import Request
 from trinamo.bugs.chaos.records.times import holds_a_time
 
@@ -32,11 +31,7 @@ def compares_values(write: Request) -> bool:
 
 def locked_attributes(write: Request) -> set[str]:
     """Return the attributes that a condition requires to have a certain value."""
-    found: set[str] = set()
-    for part in write.accesses:
-        if text := part.members.get("ConditionExpression"):
-            found |= equated(text, part.members)
-    return found
+    return {name for part in write.accesses for name in equated_attributes(part)}
 
 
 def tested_attributes(request: Request) -> set[str]:

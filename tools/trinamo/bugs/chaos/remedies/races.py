@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from trinamo.access.accesses import Action
 from trinamo.access.writes import is_relative
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial, Verdict
+from trinamo.bugs.chaos.pages.ranges import is_filtered
 from trinamo.bugs.chaos.races.locks import changed_attributes
 from trinamo.bugs.chaos.records.plans import Plan, Second
 from trinamo.bugs.chaos.records.runs import (
@@ -54,7 +55,7 @@ def _for_range(verdict: Verdict, read: Request, write: Request) -> str:
         return fixes.INDEX_AS_GUARD
     # Without runs to compare, made-up items have filled the range. A plain range may be checked for anything, such as overlaps.
     counts = verdict.compared is None or read.parameters.get("Select") == "COUNT"
-    is_guard = _is_prevented(verdict, write) and (counts or "FilterExpression" in read.parameters)
+    is_guard = _is_prevented(verdict, write) and (counts or is_filtered(read))
     return fixes.INDEX_AS_GUARD if is_guard else fixes.VERSION_OF_RANGE
 
 
