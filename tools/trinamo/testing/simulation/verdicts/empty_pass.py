@@ -2,8 +2,8 @@
 
 Web handlers turn errors into a status, and an invariant such as "at most one succeeds" holds if none does.
 
-A test may provoke such errors on purpose, and says so with `expects`. Tests from before that option cannot, so it is also
-enough that the test's source names the error. `test_code` are the functions that have called `sim.together`.
+A test may provoke such an error on purpose. It then lists the error in `expects`, or names it in its source, as an assertion
+does. `test_code` are the functions that have called `sim.together`.
 """
 
 import inspect
