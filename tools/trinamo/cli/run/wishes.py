@@ -17,7 +17,7 @@ from trinamo.cli.run.chaos_adapter.options import CHAOS_RUNS
 class Wishes:
     """Raises `click.UsageError` if the flags do not fit together, or if the baseline cannot be read.
 
-    Most fields have the name of their flag, whose help text in command.py or chaos/options.py explains them.
+    Most fields have the name of their flag, whose help text in command.py or chaos_adapter/options.py explains them.
     """
 
     command: Sequence[str]

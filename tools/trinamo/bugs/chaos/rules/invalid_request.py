@@ -1,6 +1,6 @@
 """Finds a request that DynamoDB rejects as invalid, although its test passes.
 
-On a real table, the code hides the error. A mock never raises it, so `repeats.mocked` validates the requests for mocks.
+On a real table, the code hides the error. A mock never raises it, so `server/repeats/mocked/` validates the requests for mocks.
 
 A repeat gives the rejected request an empty response. It is advice if the call ends the same way in both runs. A call that
 tells its caller, or that does the work with other requests, is correct.

@@ -1,6 +1,6 @@
 """Performs requests in one process, over loopback sockets, and tells Callgrind which of them to count.
 
-`trinamo.selfcheck.bench.benchmarks.instructions` runs this file with the source of any checkout, and passes JSON on stdin: `setup`, the requests that
+`benchmarks/instructions.py` runs this file with the source of any checkout, and passes JSON on stdin: `setup`, the requests that
 come first, and `counted`, the requests of each operation.
 
 The requests of an operation take one second of a virtual clock, which is the wall clock too. So the count has the heartbeats and

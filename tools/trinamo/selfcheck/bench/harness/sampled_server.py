@@ -1,4 +1,4 @@
-"""Runs `trinamo` and samples its stack, for `trinamo.selfcheck.bench.benchmarks.stages`. This works with the source of any checkout.
+"""Runs `trinamo` and samples its stack, for `benchmarks/stages.py`. This works with the source of any checkout.
 
 The first argument is a directory. Samples are appended to a file in it that is named after the process id, also those of the
 processes of `--processes`. Each is a line: the CPU seconds of the main thread since the last sample, and the modules on the

@@ -1,4 +1,4 @@
-"""Invariants of partitions and transactions, checked during the whole run like those of Raft (`trinamo.selfcheck.simulator.checks.invariants`).
+"""Invariants of partitions and transactions, checked during the whole run like those of Raft (`checks/invariants.py`).
 
 1. After the entry that ends a partition's range, no entry writes or locks an item beyond the end (docs/design/splits.md).
 2. A move never lowers the number of voters below that of the replicas (docs/design/membership.md).

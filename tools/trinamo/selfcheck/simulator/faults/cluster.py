@@ -1,4 +1,4 @@
-"""The faults of a whole cluster, besides those of `trinamo.selfcheck.simulator.faults.machines`: late messages, old catalogs, splits, dead nodes.
+"""The faults of a whole cluster, besides those of `faults/machines.py`: late messages, old catalogs, splits, dead nodes.
 
 1. Messages are late for some seconds, while other faults happen.
 2. Requests to the system partition are only late for a node whose catalog lags, and only reads. So a change of the catalog

@@ -1,8 +1,8 @@
 """Repeats the mocked calls of a test at their entries, while that test runs again.
 
-It does for mocks what `repeating/examination.py` does for real tables. The requests of a repeat go to a `MockedExamination` of the recorded
-exchanges, and the test's own call still gets the responses of its mock. There is no cluster, so the engine runs in an event
-loop that this module starts.
+It does for mocks what `repeating/examination.py` does for real tables. The requests of a repeat go to a `MockedExamination`
+of the recorded exchanges, and the test's own call still gets the responses of its mock. There is no cluster, so the engine
+runs in an event loop that this module starts.
 """
 
 import queue

@@ -2,7 +2,7 @@
 
     SET l = list_append(l, :v), returning the new list        the same on the condition of a size        a strongly consistent read
 
-Each request is a transaction on one item. `trinamo.selfcheck.simulator.checks.anomalies` finds what no serial order in real time explains.
+Each request is a transaction on one item. `checks/anomalies.py` finds what no serial order in real time explains.
 """
 
 from collections.abc import Mapping, Sequence

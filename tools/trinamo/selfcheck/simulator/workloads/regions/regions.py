@@ -2,7 +2,7 @@
 
 Keys are in use for a second or two, so that most writes are among the last of their item.
 
-1. In the end all Regions have the same items, and each is that of the last writer (`trinamo.selfcheck.simulator.workloads.regions.region_history`).
+1. In the end all Regions have the same items, and each is that of the last writer (`region_history.py`).
 2. In each Region the index and the stream agree with the table.
 3. All Regions have had the values of an item in one order, and none has had a value twice: nothing echoes or returns.
 4. In settled mode without faults, a read in any Region sees the last write.

@@ -4,7 +4,7 @@
     TransactGetItems        reads of several lists
     UpdateItem, GetItem     the same of one list, without a transaction
 
-1. All transactions and single writes have a serial order in real time. `trinamo.selfcheck.simulator.checks.anomalies` looks for a cycle. A
+1. All transactions and single writes have a serial order in real time. `checks/anomalies.py` looks for a cycle. A
    condition that held counts as a read, so write skew is found as well.
 2. Each list is linearizable. This includes single reads, which may see a transaction in one list before they see it in
    another.
