@@ -262,7 +262,7 @@ def test_our_client_reaches_the_servers_of_the_run_at_fixed_ports(run):
 def test_the_table_of_processes_has_the_children_of_a_process():
     table = process_table()
     with subprocess.Popen([sys.executable, "-c", "open(0, 'rb').read()"], stdin=subprocess.PIPE) as child:
-        assert child.pid in table.with_descendants({os.getpid()})
+        assert child.pid in table.descendants(os.getpid())
 
 
 def test_the_table_of_processes_has_the_owner_of_a_port():

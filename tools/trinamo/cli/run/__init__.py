@@ -20,7 +20,6 @@ The files are:
     package_json   the defaults that a JavaScript project gives them
     session        serves the cluster in this process, and runs the command beside it
     execution      executes the command once, and passes signals on to it
-    descendants    finds the processes that the command has started
     environment    the command's Region, and the variables that name its tables
     table_arns     the actual ARNs for the variables of a template
     totals         usage and IAM actions, added up over resets and sandboxes

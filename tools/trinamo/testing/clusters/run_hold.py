@@ -21,7 +21,8 @@ RESTORE_MAX_S: Final = 60.0
 class RunHold:
     def __init__(self, connection: socket.socket, *, pid: int, restores_at_stop: bool) -> None:
         self._connection = connection
-        self.is_own_server = restores_at_stop and pid in process_table().with_descendants({os.getpid()})
+        own = os.getpid()
+        self.is_own_server = restores_at_stop and pid in (own, *process_table().descendants(own))
         self._may_restart = False
         self.restores_at_stop = restores_at_stop
         _open.add(self)

@@ -92,4 +92,4 @@ class FixedPorts:
         table, roots = self._table, {self.first_process, os.getpid()}
         if self._own_url is not None:
             roots |= {pid for pid in table.pids() if table.has_variable(pid, ENDPOINTS[0], self._own_url)}
-        return table.with_descendants(roots)
+        return {*roots, *table.descendants(*roots)}

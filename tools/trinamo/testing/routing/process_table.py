@@ -1,4 +1,4 @@
-"""Reads the processes of this machine, so that `fixed_ports` can find the servers that the test run has started.
+"""Reads the processes of this machine, to find the servers that a test run has started, and the descendants of `trinamo run`.
 
 A process that has ended, or that belongs to another user, has no details.
 
@@ -22,15 +22,16 @@ class ProcTable:
     def pids(self) -> list[int]:
         return [int(name) for name in _list("/proc") if name.isdigit()]
 
-    def with_descendants(self, roots: set[int]) -> set[int]:
-        parents, found = {}, set(roots)
-        for pid in self.pids():
-            # The line is "pid (name) state parent …", and the name may contain spaces and parentheses.
-            if after_name := _read(f"/proc/{pid}/stat").rpartition(")")[2].split():
-                parents[pid] = int(after_name[1])
-        while children := {pid for pid, parent in parents.items() if parent in found} - found:
-            found |= children
-        return found
+    def descendants(self, *roots: int) -> list[int]:
+        """Return parents before their children."""
+        parents, found = {pid: int(fields[1]) for pid in self.pids() if (fields := _stat(pid))}, list(roots)
+        for each in found:  # the list grows meanwhile, so this reaches all generations
+            found += [child for child, parent in parents.items() if parent == each and child not in found]
+        return found[len(roots) :]
+
+    def start_time(self, pid: int) -> object:
+        """Return what tells a process from a later one with the same ID."""
+        return _stat(pid)[19:20]
 
     def command(self, pid: int) -> str:
         return _read(f"/proc/{pid}/cmdline").replace("\0", " ")
@@ -62,8 +63,11 @@ class PsutilTable:
 
         return list(psutil.pids())
 
-    def with_descendants(self, roots: set[int]) -> set[int]:
-        return roots | {each.pid for root in roots for each in self._detail(root, "children", recursive=True)}
+    def descendants(self, *roots: int) -> list[int]:
+        return [each.pid for root in roots for each in self._detail(root, "children", recursive=True)]
+
+    def start_time(self, pid: int) -> object:
+        return self._detail(pid, "create_time")
 
     def command(self, pid: int) -> str:
         return " ".join(self._detail(pid, "cmdline"))
@@ -89,6 +93,11 @@ class PsutilTable:
 
 def process_table() -> ProcTable | PsutilTable:
     return ProcTable() if sys.platform == "linux" else PsutilTable()
+
+
+def _stat(pid: int) -> list[str]:
+    """Return the fields after the program's name, which may contain spaces and parentheses: state, parent, … (proc(5))."""
+    return _read(f"/proc/{pid}/stat").rpartition(")")[2].split()
 
 
 def _list(folder: str) -> list[str]:
