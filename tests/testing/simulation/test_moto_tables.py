@@ -8,6 +8,7 @@ from moto.server import ThreadedMotoServer
 
 from testing.simulation.support import ITEMS, NOWHERE, add, fails, passes, read
 from testing.simulation.test_clients import Counter
+from trinamo.testing import mock_dynamodb
 
 pytestmark = pytest.mark.slow
 
@@ -47,3 +48,24 @@ def test_a_table_of_pynamodb_needs_no_capacity():
         Plain.create_table()
         Plain("counter", n=7).save()
         passes(counts, tables=[], runs=1)
+
+
+@pytest.mark.parametrize("engine", [mock_aws, mock_dynamodb])
+def test_the_runs_have_the_tags_and_the_recovery_period_of_a_table(engine):
+    name, tags = {"TableName": "items"}, [{"Key": "team", "Value": "shop"}]
+    recovery = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": 7}
+
+    def has_settings(sim):
+        db = boto3.Session().client("dynamodb", **NOWHERE)
+        table = {"ResourceArn": db.describe_table(**name)["Table"]["TableArn"]}
+        assert db.list_tags_of_resource(**table)["Tags"] == tags
+        backups = db.describe_continuous_backups(**name)["ContinuousBackupsDescription"]
+        assert backups["PointInTimeRecoveryDescription"]["RecoveryPeriodInDays"] == 7
+        sim.together(add)
+
+    with engine():
+        db = boto3.Session(region_name="us-east-1").client("dynamodb")
+        db.create_table(**ITEMS, Tags=tags)
+        db.update_continuous_backups(**name, PointInTimeRecoverySpecification=recovery)
+        db.put_item(**name, Item={"id": {"S": "counter"}, "n": {"N": "7"}})
+        passes(has_settings, tables=[], runs=1)

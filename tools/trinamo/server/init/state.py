@@ -1,4 +1,7 @@
-"""All settings of a table that a template can declare, and the requests that read them from an existing table."""
+"""All settings of a table that a template can declare, and the requests that read them from an existing table.
+
+`copy` and `simulate` use the readers of single settings, because each has its own answer to a request that fails.
+"""
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -129,19 +132,14 @@ async def read_state(ask: Ask, name: str, region: str) -> TableState:
     state = TableState(by_name | (await ask("DescribeTable", dict(by_name)))["Table"])
     resources = [TABLE, STREAM] if state.stream_view else [TABLE]
     with _optional(state, "expiry"):
-        expiry = (await ask("DescribeTimeToLive", dict(by_name))).get("TimeToLiveDescription", {})
-        state.expiry = expiry.get("AttributeName") if expiry.get("TimeToLiveStatus") in _ON else None
+        state.expiry = await read_expiry(ask, name)
     with _optional(state, "recovery_days"):
-        backups = (await ask("DescribeContinuousBackups", dict(by_name))).get("ContinuousBackupsDescription")
-        recovery = (backups or {}).get("PointInTimeRecoveryDescription", {})
-        if recovery.get("PointInTimeRecoveryStatus") in _ON:
-            state.recovery_days = recovery.get("RecoveryPeriodInDays", PERIOD_DAYS_MAX)
+        state.recovery_days = await read_recovery_days(ask, name)
     for resource in resources:
-        by_arn = {"ResourceArn": state.described.get(resource)}
         with _optional(state, "tags"):
-            state.tags[resource] = tags_of(await _listed(ask, "ListTagsOfResource", by_arn, "Tags"))
+            state.tags[resource] = await read_tags(ask, state.described.get(resource))
         with _optional(state, "policies"):
-            if policy := (await ask("GetResourcePolicy", dict(by_arn))).get("Policy"):
+            if policy := await read_policy(ask, state.described.get(resource)):
                 state.policies[resource] = policy_text(policy, region)
     with _optional(state, "insights"):
         for each in await _listed(ask, "ListContributorInsights", by_name, "ContributorInsightsSummaries"):
@@ -152,13 +150,39 @@ async def read_state(ask: Ask, name: str, region: str) -> TableState:
     return state
 
 
+async def read_expiry(ask: Ask, name: str) -> str | None:
+    """Return the attribute of a table's TTL, if that is on."""
+    ttl = (await ask("DescribeTimeToLive", {"TableName": name})).get("TimeToLiveDescription", {})
+    return ttl.get("AttributeName") if ttl.get("TimeToLiveStatus") in _ON else None
+
+
+async def read_recovery_days(ask: Ask, name: str) -> int | None:
+    """Return the period of a table's PITR, if that is on."""
+    answer = await ask("DescribeContinuousBackups", {"TableName": name})
+    recovery = (answer.get("ContinuousBackupsDescription") or {}).get("PointInTimeRecoveryDescription") or {}
+    days: int = recovery.get("RecoveryPeriodInDays") or PERIOD_DAYS_MAX
+    return days if recovery.get("PointInTimeRecoveryStatus") in _ON else None
+
+
+async def read_tags(ask: Ask, arn: str | None) -> dict[str, str]:
+    return tags_of(await _listed(ask, "ListTagsOfResource", {"ResourceArn": arn}, "Tags"))
+
+
+async def read_policy(ask: Ask, arn: str | None) -> str | None:
+    try:
+        return (await ask("GetResourcePolicy", {"ResourceArn": arn})).get("Policy")
+    except ApiError as error:
+        if error.code != "PolicyNotFoundException":
+            raise
+        return None
+
+
 @contextmanager
 def _optional(state: TableState, field: str) -> Iterator[None]:
     try:
         yield
     except ApiError as error:
-        if error.code != "PolicyNotFoundException":
-            state.unread[field] = error
+        state.unread[field] = error
 
 
 async def _read_scaling(ask: Ask, state: TableState) -> dict[ScalingKey, Request]:
