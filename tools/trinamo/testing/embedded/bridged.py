@@ -20,7 +20,6 @@ from trinamo.faults import Fault
 from trinamo.server.config import Config
 from trinamo.server.triggers.call_hold import as_caller, current_caller
 from trinamo.server.triggers.functions import _is_async, name_of
-from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
 from trinamo.testing.clusters.permissions import PrincipalOptions
@@ -32,7 +31,7 @@ from trinamo.testing.embedded.loops import (
     wait_until_done,
 )
 from trinamo.testing.embedded.node_target import NodeTarget
-from trinamo.testing.embedded.thread import ClusterThread, FaultsOfThread
+from trinamo.testing.embedded.thread import ClusterThread, FaultsOfThread, TriggerOfThread
 from trinamo.triggers import Settings
 
 if TYPE_CHECKING:
@@ -66,28 +65,14 @@ class BridgedFaults(FaultsOfThread):
         return await self._thread.finish(partial(self._faults.transfer, table, to, key))
 
 
-class BridgedTrigger:
+class BridgedTrigger(TriggerOfThread):
     """A trigger, with the methods of `Trigger`."""
 
     def __init__(self, thread: ClusterThread, trigger: Trigger) -> None:
-        self._thread = thread
-        self._trigger = trigger
+        super().__init__(thread, trigger)
         self.name = trigger.name
         self.table = trigger.table
         self.mapping = trigger.mapping
-
-    def __repr__(self) -> str:
-        return repr(self._trigger)
-
-    @property
-    def statistics(self) -> Statistics:
-        """The numbers of calls and failures, and of records that were processed and discarded."""
-        return self._trigger.statistics
-
-    @property
-    def discarded(self) -> list[DiscardedRecords]:
-        """The last hundred batches that were discarded."""
-        return self._trigger.discarded
 
     @property
     def is_idle(self) -> bool:
