@@ -12,15 +12,11 @@ from trinamo.gateway.operations.common.checks import (
     check_paths,
     read_given_expressions,
 )
-from trinamo.gateway.operations.common.legacy_parameters import (
-    legacy_filter,
-    legacy_key_condition,
-    legacy_projection,
-)
+from trinamo.gateway.operations.common.legacy_parameters import legacy_key_condition
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.queries.key_ranges import check_start_key_values, query_range
+from trinamo.gateway.operations.queries.key_ranges import query_range
 from trinamo.gateway.operations.queries.pages import Page
-from trinamo.gateway.operations.queries.sources import check_select, readable_table, source_of
+from trinamo.gateway.operations.queries.sources import read_expressions, readable_table, source_of
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import Boolean
 from trinamo.model.requests.shapes import Member, Request, Structure
@@ -63,13 +59,7 @@ def check(request: Request) -> Expressions:
     if _PLAIN_MEMBERS.issuperset(request):
         expressions = read_given_expressions(request, _READING_ORDER)
     else:
-        filter_ = legacy_filter(request, "QueryFilter")
-        projection = legacy_projection(request)
-        check_start_key_values(request.get("ExclusiveStartKey"))
-        expressions = read_given_expressions(request, _READING_ORDER).with_legacy(
-            filter=filter_, projection=projection
-        )
-        check_select(request, expressions)
+        expressions = read_expressions(request, "QueryFilter", _READING_ORDER)
         expressions = expressions.with_legacy(key_terms=legacy_key_condition(request))
     if not expressions.has_key_condition:
         raise validation(

@@ -6,17 +6,11 @@ from trinamo.expressions import FILTER, PROJECTION, Expressions
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common import members
-from trinamo.gateway.operations.common.checks import (
-    check_expressions_given,
-    check_limit,
-    check_paths,
-    read_given_expressions,
-)
-from trinamo.gateway.operations.common.legacy_parameters import legacy_filter, legacy_projection
+from trinamo.gateway.operations.common.checks import check_expressions_given, check_limit, check_paths
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.queries.key_ranges import check_segments, check_start_key_values, scan_range
+from trinamo.gateway.operations.queries.key_ranges import check_segments, scan_range
 from trinamo.gateway.operations.queries.pages import Page
-from trinamo.gateway.operations.queries.sources import check_select, readable_table, source_of
+from trinamo.gateway.operations.queries.sources import read_expressions, readable_table, source_of
 from trinamo.model.requests.limits import SCAN_SEGMENTS_MAX
 from trinamo.model.requests.scalar_shapes import Integer
 from trinamo.model.requests.shapes import Member, Request, Structure
@@ -49,13 +43,7 @@ def check(request: Request) -> Expressions:
     """Check a request, as far as possible without its table. Returns its expressions. Raises `ApiError`."""
     check_limit(request)
     check_expressions_given(request, _PARAMETERS)
-    filter_ = legacy_filter(request, "ScanFilter")
-    projection = legacy_projection(request)
-    check_start_key_values(request.get("ExclusiveStartKey"))
-    expressions = read_given_expressions(request, _PARAMETERS).with_legacy(
-        filter=filter_, projection=projection
-    )
-    check_select(request, expressions)
+    expressions = read_expressions(request, "ScanFilter", _PARAMETERS)
     check_segments(request)
     return expressions
 
