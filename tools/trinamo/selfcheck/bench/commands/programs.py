@@ -252,10 +252,14 @@ def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int, as_
 @click.argument("folder", type=click.Path(path_type=Path, exists=True, file_okay=False))
 @click.argument("arguments", nargs=-1)
 @options.rounds
-def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int) -> None:
+@options.as_json
+def chaos(folder: Path, arguments: tuple[str, ...], rounds_: int, as_json: bool) -> None:
     """Time pytest in FOLDER, with and without chaos and advice. ARGUMENTS are for pytest."""
     with measuring() as progress:
         usual, disturbed = chaos_benchmark.measure(folder, arguments, rounds_, progress)
+    if as_json:
+        click.echo(json.dumps({"plain": usual._asdict(), "with_chaos": disturbed._asdict()}, indent=2))
+        return
     click.echo(f"{usual.tests} tests; {usual.failed} fail in a plain run, and {disturbed.failed} with chaos")
     for name, before, after in zip(("whole run", "tests alone"), usual, disturbed, strict=False):
         click.echo(f"{name:12} {before:7.2f} s without, {after:7.2f} s with: {after / before:.1f} times")
