@@ -21,6 +21,7 @@ ON_ERROR = {
     "raises": "raise",
     "reports": 'return {"batchItemFailures": [{"itemIdentifier": record["dynamodb"]["SequenceNumber"]}]}',
 }
+ON_ERROR["reports_in_vain"] = ON_ERROR["reports"]
 APP = """
 import boto3
 
@@ -63,6 +64,9 @@ def check(table, trigger):
 def test_trigger(dynamodb_cluster, name):
     check("orders", dynamodb_cluster.trigger("orders", getattr(app, name), report_failures=True))
 
+def test_trigger_that_ignores_the_reply(dynamodb_cluster):
+    check("orders", dynamodb_cluster.trigger("orders", app.reports_in_vain))
+
 def test_template(dynamodb_functions):
     check("returns", dynamodb_functions)
 """
@@ -72,9 +76,9 @@ def test_only_a_function_that_hides_its_failure_is_reported_and_none_hangs(tmp_p
     write(tmp_path, {"app.py": APP, "template.yaml": TEMPLATE, "test_app.py": TESTS})
     settings = "-odynamodb_tables=template.yaml", "-odynamodb_functions=Copy"
     result = run(tmp_path, "--dynamodb-chaos-only=swallowed_error", *settings)
-    found = {each.function: each.text for each in result.findings}
-    assert found.keys() == {"drops", "drops_by_template"}, result.output
-    assert all("no failed record" in each and "not what the call" not in each for each in found.values()), (
+    found = {each.function: " ".join(each.text.split()) for each in result.findings}
+    assert found.keys() == {"drops", "drops_by_template", "reports_in_vain"}, result.output
+    assert all("its trigger retry" in each and "not what the call" not in each for each in found.values()), (
         found
     )
     assert "did not finish" not in result.output

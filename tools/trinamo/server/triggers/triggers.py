@@ -38,7 +38,7 @@ Handler = Callable[..., Any] | str
 """A function `handler(event)` or `handler(event, context)`, sync or async; or a URL."""
 
 Around = Callable[[Handler, Callable[[], Awaitable[Any]]], Awaitable[Any]]
-"""Gets a trigger's handler and what calls it with a batch, and returns the reply."""
+"""Gets a trigger's handler and what calls it with a batch, and returns the reply. A reply that the trigger ignores is None."""
 
 _log = Logger("trinamo.node")
 
@@ -208,7 +208,7 @@ class Triggers:
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         spec = TriggerSpec(table, "", mapping, None, name, region, account)
         caller, checkpoints = Caller(name, account), self._context.checkpoints
-        wrapped = self._wrap(handler, function or function_of(handler))
+        wrapped = self._wrap(handler, function or function_of(handler), mapping)
         trigger = self._make(spec, wrapped, on_failure, caller, checkpoints)
         if gives_way:
             self._giving_way[trigger] = handler
@@ -229,7 +229,7 @@ class Triggers:
         self, spec: TriggerSpec, function: Function, caller: Caller, nursery: trio.Nursery
     ) -> Trigger:
         """Start a trigger of a sandbox. It has its own name space and checkpoints, and the caller must `remove` it."""
-        wrapped = self._wrap(spec.url or spec.effective_name, function)
+        wrapped = self._wrap(spec.url or spec.effective_name, function, spec.mapping)
         trigger = self._make(spec, wrapped, spec.on_failure, caller, Checkpoints())
         self._start(trigger, spec.account, spec.region, nursery)
         return trigger
@@ -267,10 +267,15 @@ class Triggers:
         else:
             trigger.stop()  # so that nobody waits for it
 
-    def _wrap(self, handler: Handler, function: Function) -> Function:
+    def _wrap(self, handler: Handler, function: Function, mapping: EventSourceMapping) -> Function:
+        async def reply_to_trigger(event: dict[str, Any], request_id: str) -> Any:
+            reply = await function(event, request_id)
+            return reply if mapping.report_failures else None
+
         def call(event: dict[str, Any], request_id: str) -> Awaitable[Any]:
-            deliver = partial(function, event, request_id)
-            return deliver() if self.around is None else self.around(handler, deliver)
+            if self.around is None:
+                return function(event, request_id)
+            return self.around(handler, partial(reply_to_trigger, event, request_id))
 
         return call
 

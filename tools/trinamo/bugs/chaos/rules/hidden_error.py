@@ -47,8 +47,8 @@ class Concealment(StrEnum):
     """`except ClientError: price = 0` around a read, and then the order is stored."""
     LEFT_OTHER_DATA = "left different data, although its test passed"
     """Any of these, if chaos reruns whole tests and so sees no result."""
-    DROPPED_RECORDS = "named no failed record, so its trigger never retries"
-    """`except Exception: log(error)` in a trigger's function."""
+    DROPPED_RECORDS = "returned without making its trigger retry the record"
+    """`except Exception: log(error)` in a trigger's function, or `batchItemFailures` that its mapping ignores."""
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
