@@ -61,6 +61,6 @@ def test_the_report_names_the_writers_of_such_items_under_any_key(tmp_path):
     (finding,) = result.findings
     for text in (" ".join(each.split()) for each in (result.output, finding.text)):
         assert "the same ClientRequestToken in each attempt" in text
-        assert "such writes at app.py:15." in text
+        assert "Check app.py:15." in text
         assert "trinamo.client retries conflicts itself" in text
         assert "explain transact" not in text

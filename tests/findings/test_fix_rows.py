@@ -56,9 +56,18 @@ def test_a_report_ends_once_with_the_price_of_transactions_and_the_helper():
     writers = (Location("app.py", 40), Location("app.py", 9))
     text = ending(*(race("app.py", fixes.NUMBER, number, plain_writers=writers) for number in (1, 2)))
     assert text.count("TransactionConflictException") == text.count("explain transact") == 1
-    assert "such writes at app.py:9, app.py:40." in text
+    assert "Check app.py:9, app.py:40." in text
     assert text.endswith("`trinamo explain transact.py > transact.py`.")
     assert ending(race("app.ts", fixes.NUMBER)).endswith("`npx trinamo explain transact.mjs > transact.mjs`.")
+
+
+def test_the_commands_for_the_helpers_of_two_languages_are_not_wrapped():
+    report = Report()
+    for path in "app.py", "app.ts":
+        report.add(race(path, fixes.NUMBER))
+    text = "\n".join(each.text for each in report_lines(report.new(), "--html"))
+    assert "`trinamo explain transact.py > transact.py`" in text
+    assert "`npx trinamo explain transact.mjs > transact.mjs`" in text
 
 
 def test_a_report_without_a_transaction_says_nothing_of_conflicts():

@@ -10,7 +10,7 @@ from trinamo.bugs.findings.pointers import explain_command, helper_file
 
 WRITERS_MAX: Final = 10
 
-_PRICE: Final = "A transaction has a price: its items' plain writes must retry TransactionConflictException."
+_PRICE: Final = "Plain writes to a transaction's items must retry TransactionConflictException."
 _RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does, run"
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
@@ -29,8 +29,8 @@ def closing_notes(bugs: Sequence[Group]) -> Iterator[str]:
     if advising:
         yield _PRICE + _other_writers(advising)
     retrying = [*advising, *(each for each in shown if fixes.RETRY in each.fix)]
-    if helpers := sorted({_helper(each) for each in retrying if not each.is_own_client}):
-        yield f"{_RETRIES} {' or '.join(helpers)}."
+    for helper in sorted({_helper(each) for each in retrying if not each.is_own_client}):
+        yield f"{_RETRIES} {helper}."  # it fits one line, so the command can be copied
     if any(each.is_own_client for each in shown):
         yield _OWN_CLIENT
 
@@ -39,7 +39,7 @@ def _other_writers(findings: Iterable[Finding]) -> str:
     lines = sorted({(line.path, line.line) for each in findings for line in each.plain_writers})
     names = [f"{path}:{line}" for path, line in lines[:WRITERS_MAX]]
     more = f" and {len(lines) - WRITERS_MAX:,} more" if len(lines) > WRITERS_MAX else ""
-    return f" There are such writes at {', '.join(names)}{more}." if names else ""
+    return f" Check {', '.join(names)}{more}." if names else ""
 
 
 def _helper(finding: Finding) -> str:
