@@ -17,10 +17,20 @@ def explained(topic):
     return "\n".join(output_of("explain", topic))
 
 
+def listed():
+    """Return the description of each topic."""
+    return dict(line.split(None, 1) for line in output_of("explain") if line.startswith("  "))
+
+
+def test_the_list_says_what_each_topic_is_about():
+    assert listed()["race"] == "a second caller runs between a read and a write"
+    assert listed()["hot-key"] == "One partition key gets most requests"
+    assert "Retries transactions" in listed()["transact.mjs"]
+
+
 def test_every_rule_of_chaos_and_the_adviser_is_explained():
-    assert {*KINDS, *(rule.id for rule in AdviceRule), "transact.py", "transact.mjs"} == set(
-        output_of("explain")
-    )
+    assert {*KINDS, *(rule.id for rule in AdviceRule), "transact.py", "transact.mjs"} == set(listed())
+    assert all(map(explained, listed()))
     race = explained("race")
     assert race.startswith(f"# race\n\n{KINDS['race'].why}")
     assert "def reserve(" in race
@@ -65,7 +75,7 @@ def messages(source):
 
 @pytest.mark.slow
 def test_no_message_names_a_file_of_the_repository_or_an_unknown_topic():
-    texts = [explained(topic) for topic in output_of("explain")]
+    texts = [explained(topic) for topic in listed()]
     for path in ROOT.glob("*/trinamo/**/*.py"):
         source = path.read_text(encoding="utf-8")
         if OF_THE_REPOSITORY.search(source) or "trinamo explain" in source:

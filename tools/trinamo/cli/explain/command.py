@@ -19,10 +19,11 @@ def explain(topic: str | None) -> None:
 
     TOPIC is the name in brackets in a finding, or the helper transact.py or transact.mjs. Without TOPIC, list all topics.
     """
-    topics = tomllib.loads(resources.files(__package__).joinpath("topics.toml").read_text(encoding="utf-8"))
+    manual = tomllib.loads(resources.files(__package__).joinpath("topics.toml").read_text(encoding="utf-8"))
     if topic is None:
-        click.echo("\n".join(topics))
+        click.echo(manual["index"], nl=False)
         return
+    topics = manual["topics"]
     spellings = [topic], [f"{topic}.py"], event_names(topic), [topic.replace("_", "-")]
     names = next((each for each in spellings if each[0] in topics), None)
     if names is None:
