@@ -255,6 +255,20 @@ async def test_a_trigger_gets_neither_the_reverts_nor_what_a_test_has_left(
 
 
 @pytest.mark.slow
+async def test_a_trigger_gets_no_undone_record_from_a_follower(autojump_clock, monkeypatch):
+    seen = []
+    settings = with_trigger(monkeypatch, seen, batching_window_s=5)
+    async with running(mode="realistic", nodes=3, **settings) as (user, run):
+        await prepare(user, run)
+        for _ in range(8):  # each read goes to a random replica
+            await user.write(a="in the window")
+            await trio.sleep(1)
+            await run.back()
+            await trio.sleep(6)
+        assert seen == ["old", "x", "y"]
+
+
+@pytest.mark.slow
 async def test_a_trigger_keeps_its_place_among_the_records_of_a_checkpoint(autojump_clock, monkeypatch):
     seen = []
     mapping = {"bisect_on_error": True, "batching_window_s": 5}

@@ -49,7 +49,12 @@ class Rewinds:
         self.counts: dict[str, int] = {}
         """How often each table was reverted or rewound, by its ID. That ID stays, so the console needs this to notice."""
 
-    def count(self, table: TableRecord) -> None:
+    def announce(self, table: TableRecord) -> None:
+        """Tell triggers and the console that a table's writes are undone.
+
+        All replicas must have applied that. Otherwise a trigger could read the removed records again, from a follower.
+        """
+        self._cluster.triggers.reread(table.table_id)
         present = live_node(self._cluster).view.routes
         if len(self.counts) > 2 * len(present):
             self.counts = {id_: count for id_, count in self.counts.items() if id_ in present}
@@ -78,7 +83,6 @@ class Rewinds:
             for part in _parts(items[route.partition]):
                 if not (await node.router.call(route, Rewind(route.epoch, *entries, part))).done:
                     return False
-        cluster.triggers.reread(table.table_id)
         return True
 
     def _drop_later_marks(self, table: TableRecord, start: Mark) -> None:
