@@ -1,5 +1,6 @@
 """A backfill changes each item once, and loses no write that comes between its read and its update."""
 
+import copy
 import dataclasses
 import itertools
 import operator
@@ -116,6 +117,19 @@ async def test_a_write_to_what_the_change_depends_on_is_kept(autojump_clock, tab
 
     await overtaken(table, updating(table, change)).backfill(add_total, filter=Attr("total").missing())
     assert (await table.get({"id": "i0"}))["total"] == total
+
+
+async def test_a_write_to_what_is_read_from_a_copy_is_kept(autojump_clock, table):
+    await fill(table, 1, fee=5)
+
+    def add_total(item):
+        new = copy.deepcopy(item)
+        return Set("total", sum(new[name] for name in new if name != "id"))
+
+    await overtaken(table, updating(table, Set("price", 7))).backfill(
+        add_total, filter=Attr("total").missing()
+    )
+    assert (await table.get({"id": "i0"}))["total"] == 12
 
 
 async def test_a_write_to_an_operand_of_the_changes_is_kept(autojump_clock, table):

@@ -137,6 +137,10 @@ class _WatchedItem(Mapping[str, Any]):
     def __getattr__(self, name: str) -> NoReturn:
         raise AttributeError(f"an item is a read-only mapping, and has no .{name}")
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A copy is a plain dict, and reads all attributes now. Its later lookups could not be recorded."""
+        return dict, (dict(self),)
+
     def __iter__(self) -> Iterator[str]:
         self.has_listed = True
         return iter(self._item)
