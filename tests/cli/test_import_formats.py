@@ -131,6 +131,8 @@ REFUSED = {
     "excel.csv": (CSV.encode("cp1252"), (), 'in line 3 is not UTF-8: save the file as UTF-8 ("CSV UTF-8" in Excel), or name'),
     "powershell.json": (SCAN.encode("utf-16"), (), "in line 1 is not UTF-8: save the file as UTF-8, or name"),
     "unmarked.csv": ("sku\ntea\n".encode("utf-16-le"), (), "the file is not UTF-8 text: name its encoding with --encoding"),
+    "unmarked.json": (json.dumps([TEA]).encode("utf-16-le"), (), "is not UTF-8 text: save the file as UTF-8, or name its encoding with --encoding"),
+    "unmarked.jsonl": (json.dumps(TEA).encode("utf-32-be"), (), "is not UTF-8 text: save the file as UTF-8, or name"),
     "misnamed.csv": (SCAN, (), "if the file is JSON, rename it or specify --format json"),
     "misnamed.json": (CSV, (), "misnamed.json contains neither JSON lines"),
     "case.csv": ("SKU;origin\na;b\n", (), "case.csv:1: there is no column sku for the table's key; the columns are SKU, origin"),

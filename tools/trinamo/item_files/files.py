@@ -66,6 +66,8 @@ def decoded(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[str]:
     line = 1
     try:
         for at, text in enumerate(codecs.iterdecode(pieces_of(file), options.encoding or "utf-8")):
+            if not at and "\0" in text[:2]:  # UTF-16 without a byte order mark can be valid UTF-8
+                raise UnicodeError(f"this is not {options.encoding or 'UTF-8'} text")
             yield text if at else text.removeprefix(BYTE_ORDER_MARK)
             line += text.count("\n")
     except UnicodeError as error:
