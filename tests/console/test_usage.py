@@ -19,7 +19,8 @@ def test_the_page_shows_capacity_partitions_and_the_hottest_keys(browser, server
         "BatchGetItem", {"RequestItems": {"orders": {"Keys": [item(pk=pk, sk="1") for pk in "ab"]}}}
     )
     browser.open(f"{server.url}/#/usage")
-    for text in "9 requests, 0.5 read and 16 write units", "7 provisioned", "1 throttled", "Index by-state":
+    browser.wait_for("9 requests, 0.5 read and 16 write units in total")  # and not in the chosen period
+    for text in "7 provisioned", "1 throttled", "Index by-state":
         browser.wait_for(text)
     keys = browser.script("return [...document.querySelectorAll('td.key')].map((each) => each.innerText)")
     assert keys[:2] == ["new by-state", "<b>hot</b>"]

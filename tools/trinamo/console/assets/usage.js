@@ -87,7 +87,7 @@ function details(name, report, draw) {
     h(
       "div.table-head",
       h("h1", name),
-      h("span.faint", `${count(totals.requests, "request")}, ${read} read and ${write} write units`),
+      h("span.faint", `${count(totals.requests, "request")}, ${read} read and ${write} write units in total`),
       h("span.space"),
       h("div.tabs", { role: "tablist" }, Object.keys(SPANS).map(tab)),
     ),
