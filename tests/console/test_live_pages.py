@@ -1,7 +1,9 @@
 """A page that stays open shows what a reload would, whatever happens to the server meanwhile."""
 
 import json
+import re
 import urllib.parse
+from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
@@ -12,6 +14,7 @@ from dynamodb.support.server import serving
 
 pytestmark = pytest.mark.slow
 
+ASSETS = Path(__file__).resolve().parents[2] / "tools/trinamo/console/assets"
 KEY = {"KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}]}
 TYPES = [{"AttributeName": "id", "AttributeType": "S"}]
 INDEX = {"IndexName": "by-id", **KEY, "Projection": {"ProjectionType": "ALL"}}
@@ -400,3 +403,38 @@ def test_the_page_cluster_keeps_its_table_after_a_reload(browser, server, db):
     browser.reload()
     browser.wait_for("Throttle ")
     assert "Throttle other" in browser.script("return document.body.innerText")
+
+
+# -- Elements that a page holds
+
+
+def test_the_slider_of_history_outlives_a_failed_poll(browser, server, db):
+    put(db, "a")
+    browser.open(f"{server.url}/#/tables/ledger/history")
+    browser.wait_for("added since")
+    browser.script("document.querySelector('.timeline input').dispatchEvent(new Event('pointerdown'))")
+    browser.script("window.real = fetch; window.fetch = () => Promise.reject(new TypeError('no network'))")
+    browser.wait_until("return document.querySelector('.history .problem')")
+    put(db, "b")
+    browser.script("window.fetch = real")
+    browser.wait_for("2 items")
+    wait_for_polls(browser, "DescribeContinuousBackups")
+    assert facts(browser)["empty"] == []
+    # The release of the pointer has not reached the slider, which was off the page.
+    assert browser.script("return document.querySelectorAll('.timeline .marks line').length") == 2
+
+
+def test_each_element_that_a_component_keeps_is_marked_as_held():
+    """`render` would otherwise turn it into another element with the same tag, or attach only its children."""
+    lines = (line for file in ASSETS.glob("*.js") for line in file.read_text(encoding="utf-8").splitlines())
+    assert [line for line in lines if re.search(r"this\.#?\w+ (\?\?)?= h\(", line)] == []
+
+
+def test_history_counts_no_items_if_it_cannot_read_them(browser, server, db):
+    server.change("clock", advance="1h")
+    put(db, "a")
+    server.remove("clock")
+    put(db, "b")
+    browser.open(f"{server.url}/#/tables/ledger/history")
+    browser.wait_for("the clock was set back")
+    assert "0 items" not in browser.script("return document.querySelector('.status').innerText")

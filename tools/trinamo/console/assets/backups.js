@@ -1,6 +1,6 @@
 // The page Backups: the backups of an account and Region, the copies in progress, and the space that histories take.
 
-import { count, h, poll, render, size } from "./dom.js";
+import { count, h, held, poll, render, size } from "./dom.js";
 import { view } from "./api.js";
 import { linkTo } from "./details.js";
 import { confirm, openForm } from "./dialogs.js";
@@ -52,7 +52,7 @@ function progress({ items, source_items: total }) {
 export class Restoring {
   constructor(place, description) {
     this.place = place;
-    this.element = h("div.empty");
+    this.element = held("div.empty");
     this.update(description);
   }
 
@@ -67,7 +67,7 @@ export class Restoring {
 class BackupsPage {
   constructor() {
     this.place = presentPlace();
-    this.element = h("div.scrolls.backups");
+    this.element = held("div.scrolls.backups");
     const onerror = (error) => {
       this.jobs = undefined; // it ends with its place in the page
       render(this.element, h("div.empty", h("h2", "Cannot read the backups"), h("p.problem", error.message)));

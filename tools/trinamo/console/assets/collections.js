@@ -2,7 +2,7 @@
 //
 // Keys: Tab and the arrows move; Enter opens an item.
 
-import { count, h, render } from "./dom.js";
+import { count, h, held, render } from "./dom.js";
 import { dateNote } from "./dates.js";
 import { attributeOf, isNested, keyPreview, preview, tree, typeOf } from "./values.js";
 
@@ -14,7 +14,7 @@ export class Collections {
   // `onopen(item)` opens an item, `onend()` is called when the last items come into view.
   constructor({ label, onopen, onend }) {
     Object.assign(this, { onopen, onend });
-    this.element = h("div.collections", { role: "region", "aria-label": label, onscroll: () => this.#extend() });
+    this.element = held("div.collections", { role: "region", "aria-label": label, onscroll: () => this.#extend() });
     this.groups = new Map(); // the partition key as JSON -> its items
     this.total = 0;
     this.reset();

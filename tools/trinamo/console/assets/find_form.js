@@ -1,6 +1,6 @@
 // The form above the items: conditions for a Query or a Scan, or a PartiQL statement.
 
-import { h, render } from "./dom.js";
+import { h, held, render } from "./dom.js";
 import { select, textInput } from "./fields.js";
 import { notice } from "./notices.js";
 import { pathsOf, readPath, valueAt, writeName } from "./paths.js";
@@ -97,7 +97,7 @@ export class FindForm {
       event.preventDefault();
       find(event);
     };
-    this.element = h("form.find", { onsubmit, "aria-label": "Find items" });
+    this.element = held("form.find", { onsubmit, "aria-label": "Find items" });
     this.draw();
   }
 

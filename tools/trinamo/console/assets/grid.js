@@ -2,7 +2,7 @@
 //
 // Keys: arrows, Page Up and Down, Home and End move; Enter opens a row, Space unfolds it.
 
-import { h } from "./dom.js";
+import { h, held } from "./dom.js";
 import { widthOf } from "./columns.js";
 import { ariaSort, nextOrder, sortButton, sortRows } from "./sorting.js";
 
@@ -23,10 +23,10 @@ export class Grid {
     this.unfolded = new Map(); // row -> height of its details
     this.shown = new Map(); // row -> element
     this.folds = []; // [index of an unfolded row, height of its details]
-    this.head = h("div.grid-head", { role: "row" });
-    this.body = h("div.grid-body", { role: "rowgroup" });
-    this.empty = h("div.empty", { hidden: true });
-    this.element = h(
+    this.head = held("div.grid-head", { role: "row" });
+    this.body = held("div.grid-body", { role: "rowgroup" });
+    this.empty = held("div.empty", { hidden: true });
+    this.element = held(
       "div.grid",
       { role: "grid", tabindex: 0, "aria-label": label, own: true },
       this.head,

@@ -1,6 +1,6 @@
 // The latest exports, imports and bulk puts, with their progress. It is empty while there are none.
 
-import { count, h, poll, render, table } from "./dom.js";
+import { count, h, held, poll, render, table } from "./dom.js";
 import { call } from "./api.js";
 
 const REFRESH = 1000;
@@ -27,7 +27,7 @@ async function list(kind) {
 
 // Returns an element that refreshes itself, since a request that describes a running job may wait for it.
 export function jobList(timeText) {
-  const element = h("div", { key: "jobs" });
+  const element = held("div");
   let ended = new Map();
   const describe = async (job) => {
     const [, name, , member] = job.kind;

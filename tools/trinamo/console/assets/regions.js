@@ -1,6 +1,6 @@
 // The page Regions: global tables with the lag between their replicas, the writes that were lost, and the faults of Regions.
 
-import { count, h, poll, render, table } from "./dom.js";
+import { count, h, held, poll, render, table } from "./dom.js";
 import { view } from "./api.js";
 import { commandLine } from "./code.js";
 import { openForm } from "./dialogs.js";
@@ -27,7 +27,7 @@ function exampleCommand() {
 class RegionsPage {
   constructor() {
     this.place = presentPlace();
-    this.element = h("div.scrolls.regions");
+    this.element = held("div.scrolls.regions");
     const failed = (error) => render(this.element, h("div.empty", h("p.problem", error.message)));
     poll(this.element, REFRESH, () => this.refresh(), failed);
   }

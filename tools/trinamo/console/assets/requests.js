@@ -1,6 +1,6 @@
 // The page Requests: the last thousand requests of all clients, as they end.
 
-import { count, h, poll, render } from "./dom.js";
+import { count, h, held, poll, render } from "./dom.js";
 import { view } from "./api.js";
 import { showCode } from "./code.js";
 import { open } from "./dialogs.js";
@@ -58,15 +58,15 @@ class RequestsPage {
     this.last = 0; // the number of the newest request that is known
     this.filter = parameters.get("filter") ?? "";
     this.onlyErrors = parameters.has("errors");
-    this.plots = h("div.plots");
-    this.shown = h("span.faint");
+    this.plots = held("div.plots");
+    this.shown = held("span.faint");
     this.grid = new Grid({
       label: "Requests",
       columns: COLUMNS,
       rowClass: (row) => (row.error ? "failed" : ""),
       onopen: showRequest,
     });
-    this.element = h("div.stack", this.plots, this.#bar(), this.#scope(), this.grid.element);
+    this.element = held("div.stack", this.plots, this.#bar(), this.#scope(), this.grid.element);
     poll(
       this.element,
       REFRESH,

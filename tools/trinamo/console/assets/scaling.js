@@ -1,6 +1,6 @@
 // The auto scaling of a table: its targets, and their latest activities.
 
-import { h, poll, render, table } from "./dom.js";
+import { h, held, poll, render, table } from "./dom.js";
 import { call } from "./api.js";
 
 const INTERVAL = 2000;
@@ -19,7 +19,7 @@ const nameOf = (entry) =>
 
 // Returns an element that keeps itself current. `described()` returns the description of the table.
 export function autoScaling(described) {
-  const element = h("div", { own: true, key: "auto scaling" });
+  const element = held("div");
   const refresh = async () => {
     const resource = `table/${described().TableName}`;
     const indexes = (described().GlobalSecondaryIndexes ?? []).map((each) => `${resource}/index/${each.IndexName}`);

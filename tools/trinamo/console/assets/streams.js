@@ -1,6 +1,6 @@
 // The page Streams: the changes of a table as they happen, with the old and the new item side by side, and its triggers.
 
-import { count, h, poll, redirector, render, table } from "./dom.js";
+import { count, h, held, poll, redirector, render, table } from "./dom.js";
 import { call, listTables, view } from "./api.js";
 import { Descriptions } from "./descriptions.js";
 import { Grid } from "./grid.js";
@@ -56,16 +56,16 @@ class StreamsPage {
     this.isNewSource = sourceWatch();
     this.tables = new Descriptions(this.place);
     this.redirect = redirector();
-    this.list = h("nav.list", { "aria-label": "Tables" });
-    this.head = h("header.table-head");
-    this.triggers = h("div.triggers");
+    this.list = held("nav.list", { "aria-label": "Tables" });
+    this.head = held("header.table-head");
+    this.triggers = held("div.triggers");
     this.grid = new Grid({
       label: "Changes",
       columns: COLUMNS,
       detail: (row) => sideBySide(row.dynamodb),
       onopen: (row) => this.grid.unfold(row),
     });
-    this.element = h("div.split", this.list, h("div.content", this.head, this.grid.element, this.triggers));
+    this.element = held("div.split", this.list, h("div.content", this.head, this.grid.element, this.triggers));
     poll(
       this.element,
       REFRESH,

@@ -1,6 +1,6 @@
 // The page Tables: all tables at the left, and the items, the history or the details of one.
 
-import { count, h, poll, redirector, render, size } from "./dom.js";
+import { count, h, held, poll, redirector, render, size } from "./dom.js";
 import { listTables, view } from "./api.js";
 import { Restoring } from "./backups.js";
 import { Descriptions } from "./descriptions.js";
@@ -27,9 +27,9 @@ class TablesPage {
     this.tables = new Descriptions(this.place);
     this.shown = null; // Items, History, Details or Restoring
     this.redirect = redirector();
-    this.list = h("nav.list", { "aria-label": "Tables" });
-    this.content = h("div.content");
-    this.element = h("div.split", this.list, this.content);
+    this.list = held("nav.list", { "aria-label": "Tables" });
+    this.content = held("div.content");
+    this.element = held("div.split", this.list, this.content);
     if (chosen !== undefined) remember({ table: chosen });
     const onerror = (error) => {
       if (this.shown) return; // the header of the console says it, and the table can still be read

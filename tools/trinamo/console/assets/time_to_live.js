@@ -1,6 +1,6 @@
 // The TTL of a table, in its settings.
 
-import { h, poll, render } from "./dom.js";
+import { h, held, poll, render } from "./dom.js";
 import { call } from "./api.js";
 import { openForm } from "./dialogs.js";
 import { field, textInput } from "./fields.js";
@@ -13,7 +13,7 @@ const EFFECT = "Items whose time has already passed will be deleted.";
 // Returns an element that keeps itself current, since a program can change the setting too.
 // `replicas()` returns the other Regions, in which the setting deletes items too.
 export function timeToLive({ place, table: TableName }, replicas) {
-  const element = h("div", { own: true, key: "time to live" });
+  const element = held("div");
   const target = { place, table: TableName, requests: ["UpdateTimeToLive"] };
   const draw = (...content) => render(element, h("h3", "Time to Live (TTL)"), h("p", content));
   const set = async (writer, AttributeName, Enabled) => {
