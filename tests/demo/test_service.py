@@ -137,6 +137,23 @@ async def test_a_trade_counts_although_its_record_has_expired(autojump_clock):
 
 
 @pytest.mark.slow
+async def test_the_handler_goes_on_if_its_renewed_iterator_expires_too(autojump_clock):
+    """As after a double click on the console's button "+1 hour"."""
+    async with cluster(nodes=1) as running, connect(running) as db, trio.open_nursery() as nursery:
+        await create_tables(db)
+        nursery.start_soon(keep_totals, db, print)
+        await trio.sleep(1)
+        running.faults.delay(operation="GetRecords", ms=2000)
+        for _ in range(3):
+            await running.clock.advance("1h")
+            await trio.sleep(2)
+        await db.table("trades").put(TRADE)
+        await trio.sleep(30)
+        assert await stored_totals(db) == {"ACME": (1, 7)}
+        nursery.cancel_scope.cancel()
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("step", STEPS)
 async def test_the_totals_match_after_a_crash_at_a_step(step, autojump_clock):
     trades = [replace(TRADE, user=f"user-{number}", shares=number) for number in range(1, 13)]

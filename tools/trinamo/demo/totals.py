@@ -17,7 +17,7 @@ from trinamo.client import (
     Stream,
     TransactionCanceled,
 )
-from trinamo.client.errors import TrimmedData
+from trinamo.client.errors import ExpiredIterator, TrimmedData
 from trinamo.demo.outages import Report, keep_trying
 from trinamo.demo.tables import COUNTED, TOTALS, TRADES, Trade, stored_keys
 
@@ -46,9 +46,9 @@ async def keep_totals(db: Client, report: Report) -> None:
         except CannotLoad as error:
             report(f"skipped the item {stream.skip().key}, which is not a trade: {error}")
             continue
-        except (TrimmedData, ResourceNotFound):  # records and shards expire after 24 hours
+        except (TrimmedData, ResourceNotFound, ExpiredIterator):  # as after advances of the clock
             stream = await keep_trying(partial(_catch_up, db, report), report)
-            report("stream records are gone, so the handler has caught up from the table")
+            report("the handler lost its place in the stream, and has caught up from the table")
             continue
         except StopAsyncIteration:
             report(f"the stream of {TRADES} has ended, so the totals no longer change")
