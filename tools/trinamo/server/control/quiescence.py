@@ -30,7 +30,8 @@ async def work_ended(
 ) -> AsyncIterator[set[str]]:
     """Around a replacement: hold the calls of functions, and finish or cancel the open writes. Blocks may overlap.
 
-    Yields the names of the tables that a canceled write may still reach. `ends_triggers` removes the triggers of tests.
+    Yields the names of the tables that a canceled write may still reach. `ends_triggers` says that the block removes the
+    triggers of tests, so their running calls are interrupted if possible.
     """
     node = "" if cluster.processes is None else cluster.processes.node
     id_, may_hold = f"{node}/{next(_hold_numbers)}", True

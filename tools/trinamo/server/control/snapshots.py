@@ -352,9 +352,6 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
     async def reset(node: Node) -> int:
         catalog = node.catalog
         spares: Sequence[TableRecord] = ()
-        await JobLedger(node.router).clear(
-            account, region, () if region is None else _kept_accounts(node, account)
-        )
         if account is None and region is None:
             if not removal.is_done(node) or node.view.clock_offset_s or node.view.targets:
                 spares = await catalog.reset()
@@ -364,6 +361,10 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
                 spares = await catalog.reset(_copied(node, account, region))
             with _after_commit():
                 await replace_targets(catalog, _within(node, account, region))
+        with _after_commit():
+            await JobLedger(node.router).clear(
+                account, region, () if region is None else _kept_accounts(node, account)
+            )
         with suppress(OperatingError):  # the tables are gone in any case, and `CatalogCleanup` tries again
             await renew_spares(catalog, node.router, node.world.clock, spares)
         return catalog.view.version

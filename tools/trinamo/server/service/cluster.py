@@ -14,7 +14,7 @@ An *alias* is a second address of an `--init` table in us-east-1, for clients th
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 import orjson
 import trio
@@ -35,7 +35,6 @@ from trinamo.server.checkpoints.rewinds import Rewinds
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_stream
 from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
-from trinamo.server.control.majority import on_majority
 from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.request_barrier import RequestBarrier
@@ -62,12 +61,6 @@ from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 from trinamo.world.stalls import ActiveClock
-
-_RESET_FAILED: Final = "the reset failed"
-
-
-async def _do_nothing(_: Node) -> None:
-    """The step of a check for a majority."""
 
 
 def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> ActiveClock | None:
@@ -167,7 +160,11 @@ class Cluster:
         )
         # The functions that `everywhere` can call in this process, by name.
         self.functions = {**functions_of_process(self), **self.usage.functions, **self.open_work.functions}
-        self.functions |= {"add aliases": self._add_aliases, "end aliases": self._end_aliases}
+        self.functions |= {
+            "add aliases": self._add_aliases,
+            "end aliases": self._end_aliases,
+            "put back aliases": self._put_back_aliases,
+        }
         self.layers = Layers()
         self.losses: Losses = Losses(self)
         self.rewinds: Rewinds = Rewinds(self)
@@ -289,6 +286,10 @@ class Cluster:
     async def _end_aliases(self, parameters: dict[str, Any]) -> None:
         self.aliases.remove(parameters["account"], parameters["region"])
 
+    async def _put_back_aliases(self, parameters: dict[str, Any]) -> None:
+        for alias, target in parameters["ended"]:
+            self.aliases.targets[TableAddress(*alias)] = TableAddress(*target)
+
     async def _run_triggers(self) -> None:
         specs = self._initial_triggers()
         # Every process has the same triggers, but only one may run them at a time.
@@ -341,19 +342,11 @@ class Cluster:
         keeps_keys |= snapshot is not None
         async with AsyncExitStack() as hold:
             async with self._ending_faults() if everything else nullcontext():
-                if self.own_nodes is not None and (everything or self.config.aliases):
-                    # Triggers and aliases must end first, and cannot be put back.
-                    await on_majority(self, _do_nothing, failed=_RESET_FAILED, unknown=_RESET_FAILED)
-                added = self.triggers.count_added()
                 await hold.enter_async_context(
                     work_ended(self, [(account, region)], ends_triggers=everything)
                 )
-                try:
-                    await self._remove_tables(account, region)
-                except BadControlRequest as error:
-                    if self.triggers.count_added() < added:
-                        raise BadControlRequest(f"{error}; the triggers of tests were removed") from error
-                    raise
+                async with self._ending_aliases(account or self.account, region):
+                    await self.engine.remove_tables(account, region)
             await self._remove_the_rest(account, region, keeps_keys=keeps_keys)
             if snapshot is not None:
                 try:
@@ -373,23 +366,34 @@ class Cluster:
             await self.faults.share()
             raise
 
-    async def _remove_tables(self, account: str | None, region: str | None) -> None:
-        if self.config.aliases and account is None and region is None:
-            await everywhere(self, "add aliases")
-        elif self.config.aliases and region is not None:
-            # This Region must become empty, although its aliases lead to tables that other Regions keep.
-            await everywhere(self, "end aliases", account=account or self.account, region=region)
-        await self.engine.remove_tables(account, region)
+    @asynccontextmanager
+    async def _ending_aliases(self, account: str, region: str | None) -> AsyncIterator[None]:
+        """End the aliases of a Region, since they lead to tables that other Regions keep. If the block fails, put them back."""
+        ended = [
+            [list(alias), list(target)]
+            for alias, target in self.aliases.targets.items()
+            if (alias.account, alias.region) == (account, region)
+        ]
+        if self.config.aliases and region is not None:
+            await everywhere(self, "end aliases", account=account, region=region)
+        try:
+            yield
+        except BadControlRequest:
+            if ended:
+                await everywhere(self, "put back aliases", ended=ended)
+            raise
 
     async def _remove_the_rest(self, account: str | None, region: str | None, *, keeps_keys: bool) -> None:
         if account is not None or region is not None:
             await self.usage.clear(account, region)
             return
+        await everywhere(self, "reset triggers")
+        if self.config.aliases:
+            await everywhere(self, "add aliases")
         await self.sandboxes.end_all()  # their last reports need the usage
         if not keeps_keys:
             await self.snapshots.clear_everywhere()
         await self.usage.clear()
-        await everywhere(self, "reset triggers")
         await everywhere(self, "free memory")
         await self.permissions.reset(keep_keys=keeps_keys)
 

@@ -71,7 +71,7 @@ class OpenWork:
         # End the injected delays of open requests first, since a running function may wait for such a request.
         self._requests.end_delays(partial(self._touches, places))
         is_held = await self._triggers.begin_hold(
-            call["id"], partial(self._may_write, places), removes_added=call["ends_triggers"]
+            call["id"], partial(self._may_write, places), interrupts_added=call["ends_triggers"]
         )
         return {
             "is_held": is_held,

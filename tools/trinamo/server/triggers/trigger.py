@@ -331,10 +331,18 @@ class Trigger:
     def _reread(self, table_id: str) -> None:
         """Drop the batches if they are from this table, and continue at the first unprocessed record of each shard."""
         if self._stream is not None and self._stream.table_id == table_id:
-            for shard, reader in self._readers.items():
-                batch = self._invoker.blockages.batches.get(shard)
-                reader.reread([] if batch is None else batch.delivery.unfinished)
-            self._invoker.forget_shards()
+            self._drop_batches()
+
+    def _interrupt(self) -> None:
+        """Cancel the calls in progress before a reset removes this trigger. If the reset fails, they are repeated."""
+        self._announce_stop()  # while its table still exists
+        self._drop_batches()
+
+    def _drop_batches(self) -> None:
+        for shard, reader in self._readers.items():
+            batch = self._invoker.blockages.batches.get(shard)
+            reader.reread([] if batch is None else batch.delivery.unfinished)
+        self._invoker.forget_shards()
 
     # -- streams ----------------------------------------------------------------------------------------------
 

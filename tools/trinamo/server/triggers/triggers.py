@@ -299,18 +299,15 @@ class Triggers:
         for trigger in self._places:
             trigger.stop()
 
-    async def begin_hold(self, id_: str, selects: Selects, *, removes_added: bool) -> bool:
+    async def begin_hold(self, id_: str, selects: Selects, *, interrupts_added: bool) -> bool:
         """Hold the selected calls, and wait for the running ones. Return False if there is nothing to hold."""
         if not any(map(selects, self._callers.values())) and not self.hold.is_running(selects):
             return False
-        removed = self._added() if removes_added else []
-        for trigger in removed:
+        for trigger in self._added() if interrupts_added else []:
             # This ends a coroutine at once. A function with a URL would run on, and nobody could wait for it.
             if trigger in self._in_process:
-                self.remove(trigger)
+                trigger._interrupt()
         await self.hold.begin(id_, selects)
-        for trigger in removed:
-            self.remove(trigger)
         return True
 
     def end_hold(self, id_: str) -> None:
@@ -349,10 +346,6 @@ class Triggers:
 
     def _added(self) -> list[Trigger]:
         return [each for each in self._all if each.name not in self._permanent]
-
-    def count_added(self) -> int:
-        """Return the number of triggers that a reset removes."""
-        return len(self._added())
 
     def reset(self) -> None:
         """Remove the triggers that were added later, and all checkpoints, because all tables were removed."""
