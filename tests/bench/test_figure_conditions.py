@@ -20,6 +20,6 @@ def test_a_table_shows_its_conditions_only_if_they_differ_from_the_page():
 
 
 def test_the_performance_page_has_the_line_for_its_conditions():
-    page = run.PAGES[0].read_text(encoding="utf-8")
+    page = run.PAGE.read_text(encoding="utf-8")
     assert run.PAGE_CONDITIONS.search(page)
     assert run.with_conditions_once(page) == page

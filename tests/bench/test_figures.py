@@ -1,7 +1,9 @@
 """`tools/figures/measure`, which writes the tables of the performance page."""
 
 import shlex
+import shutil
 import subprocess
+from pathlib import Path
 from statistics import median
 
 import click
@@ -9,19 +11,20 @@ import pytest
 
 from bench.changes import soak_unless_figures_changed
 from figures import run
-from figures.tables import BENCHMARKS, HEADLINES, Benchmark
+from figures.readme import README_ROWS, with_rows
+from figures.tables import BENCHMARKS, Benchmark
 from trinamo.selfcheck.bench.cli import bench
 
 
 def test_each_benchmark_has_one_block_that_shows_its_command():
-    blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
-    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline", "start", "rates"])
-    for block in blocks[:-3]:
+    blocks = list(run.BLOCK.finditer(run.PAGE.read_text()))
+    assert sorted(block[1] for block in blocks) == sorted(BENCHMARKS)
+    for block in blocks:
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
 def test_the_page_has_no_table_that_the_command_does_not_measure():
-    assert "\n|" not in run.BLOCK.sub("", run.PAGES[0].read_text())
+    assert "\n|" not in run.BLOCK.sub("", run.PAGE.read_text())
 
 
 @pytest.mark.parametrize("name", BENCHMARKS)
@@ -102,70 +105,78 @@ def test_the_share_of_the_limit_has_its_range():
     ]
 
 
-def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypatch):
-    before = "".join(page.read_text(encoding="utf-8") for page in run.PAGES)
-    page = tmp_path / "pages.md"
-    page.write_text(before, encoding="utf-8")
-    monkeypatch.setattr(run, "PAGES", [page])
+def test_the_trading_case_shows_the_latencies_at_the_highest_rate():
+    points = {"2000": {"p50_ms": 0.5, "p99_ms": 4.0}, "3000": {"p50_ms": 0.9, "p99_ms": 12.0}}
+    rows = [
+        {"highest_rate": rate, "points": points, "closed": {"system": system, "rate": 7000.0}}
+        for system, rate in (("trinamo", 2000), ("trinamo --data {tmp}", 0))
+    ]
+    assert BENCHMARKS["trading"].render({"rows": rows}).splitlines()[2:] == [
+        "| Trinamo in memory | 2,000 | 0.50 | 4.00 | 7,000 |",
+        "| Trinamo with `--data` | 0 | n/a | n/a | 7,000 |",
+    ]
+
+
+def test_one_benchmark_rewrites_only_its_table_and_its_row_of_the_readme(tmp_path, monkeypatch):
+    page, readme = run.PAGE.read_text(encoding="utf-8"), run.README.read_text(encoding="utf-8")
+    for name in "PAGE", "README":
+        monkeypatch.setattr(run, name, Path(shutil.copy(getattr(run, name), tmp_path)))
     times = {"--trinamo": [9_000, 12_300, 10_200], "one node": [8_000] * 3, "moto": [30_000, 24_600, 25_000]}
     run.write("unedited", {"suite_ms": times}, "On another machine")
     old, new = (
-        {block[1]: block[0] for block in run.BLOCK.finditer(text)}
-        for text in (before, page.read_text(encoding="utf-8"))
+        {block[1]: run.TABLE_CONDITIONS.sub("", block[0]) for block in run.BLOCK.finditer(text)}
+        for text in (page, run.PAGE.read_text(encoding="utf-8"))
     )
-    assert {name for name in old if old[name] != new[name]} == {"unedited", "headline"}
+    assert {name for name in old if old[name] != new[name]} == {"unedited"}
     assert "| `pytest --trinamo` | 10.2 (9.0–12.3) | 0.41 (0.30–0.50) |" in new["unedited"]
-    assert "On another machine" in new["unedited"]
-    assert "took 10 seconds with Trinamo, and 25 with moto" in new["headline"]
+    assert "On another machine" in run.PAGE.read_text(encoding="utf-8")
+    changed = set(run.README.read_text(encoding="utf-8").splitlines()) - set(readme.splitlines())
+    assert changed == {"| A suite of 150 unedited tests | 10 s | 25 s, moto |"}
 
 
-@pytest.mark.parametrize(
-    ("own", "verdict"),
-    [
-        ((50, 150, 550), "faster, unless it creates more than about 10 tables (interpolated)."),
-        ((50, 150, 400), "faster, also if it creates 20 tables."),
-        ((101, 150, 400), "slower."),
-    ],
-)
-def test_the_readme_says_from_how_many_tables_moto_is_faster(own, verdict):
-    further = {
-        system: {count: [time] for count, time in zip(("1", "5", "20"), times, strict=True)}
-        for system, times in (("--trinamo", own), ("moto", (100, 200, 450)))
-    }
-    text = HEADLINES["testing"][1](
-        {"one_test_ms": {"--trinamo": 1900, "moto": 1500}, "further_test_ms": further}
-    )
-    assert text == f"A run of one test takes 0.4 seconds more than with moto. Each further test is {verdict}"
+def test_a_row_that_the_readme_lacks_is_reported():
+    with pytest.raises(LookupError, match="Reads"):
+        with_rows("| Writes | 1 | 2 |", {"Reads": ("3", "4")})
 
 
-def test_the_readme_claims_no_lead_that_the_table_does_not_show():
-    """moto is faster in two of three rounds with 20 tables, although its median is higher."""
-    further = {
-        "--trinamo": {"5": [100, 100, 100], "20": [325, 307, 286]},
-        "moto": {"5": [200, 200, 200], "20": [309, 283, 337]},
-    }
-    text = HEADLINES["testing"][1](
-        {"one_test_ms": {"--trinamo": 1164, "moto": 1186}, "further_test_ms": further}
-    )
-    assert text.startswith("A run of one test takes about as long as with moto.")
-    assert "unless it creates more than about 18 tables" in text
+def measured_rows(name):
+    """Return the cells of a table of the performance page, by the first cell of their row."""
+    [table] = [
+        block[0] for block in run.BLOCK.finditer(run.PAGE.read_text(encoding="utf-8")) if block[1] == name
+    ]
+    rows = [line.strip("| ").split(" | ") for line in table.splitlines() if line.startswith("| ")]
+    return {label: [cell.replace(",", "") for cell in cells] for label, *cells in rows[1:]}
 
 
-def test_the_readme_quotes_the_rates_of_the_measured_table(tmp_path, monkeypatch):
-    reference, readme = (page.read_text(encoding="utf-8") for page in run.PAGES)
-    [table] = [block[0] for block in run.BLOCK.finditer(reference) if block[1] == "servers"]
-    lines = [line for line in table.splitlines() if ", 16 connections |" in line]
-    rows = []
-    for operation, line in zip(("get-flat", "put-new"), lines, strict=True):
-        load = {"operation": operation, "connections": 16, "lacks_stream": False}
-        rates = [int(cell.replace(",", "")) for cell in line.split("|")[2:6]]
-        for system, rate in zip(("trinamo", "trinamo --nodes 1", "dynalite", "dynoxide"), rates, strict=True):
-            rows.append(load | {"system": system, "rate": rate, "rates": [rate]})
-    page = tmp_path / "README.md"
-    page.write_text(run.filled(readme, {"rates": "Not measured."}), encoding="utf-8")
-    monkeypatch.setattr(run, "PAGES", [page])
-    run.write("servers", {"rows": rows}, "On any machine")
-    assert page.read_text(encoding="utf-8") == readme
+def check_readme_has(name, result):
+    readme = run.README.read_text(encoding="utf-8")
+    assert with_rows(readme, README_ROWS[name](result)) == readme
+
+
+def test_the_readme_quotes_the_rates_of_the_measured_table():
+    systems = "trinamo", "trinamo --nodes 1", "dynalite", "dynoxide"
+    rows = [
+        {
+            "operation": "get-flat" if label.startswith("GetItem") else "put-new",
+            "connections": 16 if "16" in label else 1,
+            "lacks_stream": False,
+            "system": system,
+            "rate": int(rate),
+        }
+        for label, cells in measured_rows("servers").items()
+        for system, rate in zip(systems, cells, strict=False)
+    ]
+    check_readme_has("servers", {"rows": rows})
+
+
+def test_the_readme_quotes_the_measured_trades_and_says_whether_they_reach_the_target():
+    rates = [int(cells[0]) for cells in measured_rows("trading").values()]
+    systems = "trinamo", "trinamo --data {tmp}", "dynoxide"
+    curves = [
+        {"closed": {"system": name}, "highest_rate": rate} for name, rate in zip(systems, rates, strict=True)
+    ]
+    check_readme_has("trading", {"rows": curves})
+    assert ("misses that target" in run.README.read_text(encoding="utf-8")) == (rates[0] < 15_000)
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):

@@ -16,11 +16,13 @@ from typing import Any, Final
 
 import click
 
-from figures.tables import BENCHMARKS, HEADLINES, Benchmark, is_unsupported
+from figures.readme import README_ROWS, with_rows
+from figures.tables import BENCHMARKS, Benchmark, is_unsupported
 from trinamo.selfcheck.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-PAGES: Final = (ROOT / "docs/reference/performance.md", ROOT / "README.md")
+PAGE: Final = ROOT / "docs/reference/performance.md"
+README: Final = ROOT / "README.md"
 SOURCE: Final = ("actors", "client", "runtime", "tools/trinamo", "requirements.lock")
 BLOCK: Final = re.compile(r"<!-- figures: (\S+) -->\n.*?<!-- end of figures -->", re.DOTALL)
 TABLE_CONDITIONS: Final = re.compile(
@@ -109,18 +111,17 @@ def with_conditions_once(page: str) -> str:
 def write(name: str, result: Any, setting: str) -> None:
     benchmark = BENCHMARKS[name]
     blocks = {name: f"`{benchmark.command}`\n\n{benchmark.render(result)}\n\n*{setting}.*"}
-    if name in HEADLINES:
-        marker, render = HEADLINES[name]
-        blocks[marker] = render(result)
-    for page in PAGES:
-        text = filled(page.read_text(encoding="utf-8"), blocks)
-        page.write_text(with_conditions_once(text), encoding="utf-8")
+    PAGE.write_text(with_conditions_once(filled(PAGE.read_text(encoding="utf-8"), blocks)), encoding="utf-8")
+    if name in README_ROWS:
+        README.write_text(
+            with_rows(README.read_text(encoding="utf-8"), README_ROWS[name](result)), encoding="utf-8"
+        )
 
 
 @click.command(epilog=f"The names are {', '.join(BENCHMARKS)}.")
 @click.argument("names", nargs=-1, type=click.Choice(BENCHMARKS), metavar="[NAME]...")
 def main(names: tuple[str, ...]) -> None:
-    """Measure the named tables of the two performance pages, or all of them. Each is written as soon as it is measured."""
+    """Measure the named tables of the performance page, or all of them. Each is written as soon as it is measured."""
     names = names or tuple(BENCHMARKS)
     for program in ("wrk", "npm"):
         if shutil.which(program) is None:

@@ -1,7 +1,6 @@
 """The benchmarks of the performance page, each with a function that turns its JSON into Markdown."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from itertools import pairwise
 from statistics import median
 from typing import Any, Final, NamedTuple
 
@@ -22,6 +21,7 @@ OPERATIONS: Final = {
 }
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
 ONE_NODE: Final = "trinamo --nodes 1"
+DURABLE: Final = "trinamo --data {tmp}"
 
 
 class Benchmark(NamedTuple):
@@ -121,7 +121,7 @@ def is_unsupported(row: Mapping[str, Any]) -> bool:
     return row.get("system") in SERVERS[1:] and "UnknownOperationException" in row.get("first_error", "")
 
 
-def _loads(result: Any, connections: int) -> dict[str, dict[str, Any]]:
+def loads_by_operation(result: Any, connections: int) -> dict[str, dict[str, Any]]:
     """Return the rows by operation and server. A server that lacks a stream does less work, so its row is left out."""
     loads: dict[str, dict[str, Any]] = {}
     for row in result["rows"]:
@@ -138,7 +138,7 @@ def _lead(load: Mapping[str, Any]) -> float:
 def _servers(result: Any) -> str:
     rows = []
     for connections, label in (16, "16 connections"), (1, "one connection"):
-        for name, load in _loads(result, connections).items():
+        for name, load in loads_by_operation(result, connections).items():
             peer = max((load[each] for each in SERVERS[1:]), key=lambda row: row["rate"])
             rates = [load[server]["rate"] for server in (SERVERS[0], ONE_NODE, *SERVERS[1:])]
             ratios = [_ratio_with_range(load[own]["rates"], peer["rates"]) for own in (SERVERS[0], ONE_NODE)]
@@ -156,6 +156,25 @@ def _limit(result: Any) -> str:
     return _table(("Trades per second", "Trinamo", "Bare server", "Trinamo's share of the limit"), rows)
 
 
+def trading_curves(result: Any) -> dict[str, Any]:
+    return {curve["closed"]["system"]: curve for curve in result["rows"]}
+
+
+def _trading(result: Any) -> str:
+    names = {
+        "trinamo": "Trinamo in memory",
+        DURABLE: "Trinamo with `--data`",
+        "dynoxide": "Dynoxide in memory",
+    }
+    rows = []
+    for system, curve in trading_curves(result).items():
+        rate = curve["highest_rate"]
+        point = curve["points"].get(str(rate), {})
+        rows.append((names[system], rate, point.get("p50_ms"), point.get("p99_ms"), curve["closed"]["rate"]))
+    header = "Trades per second", "Highest rate with p99 under 5 ms", "p50 ms", "p99 ms", "Closed loop"
+    return _table(header, rows)
+
+
 def _operations(result: Any) -> str:
     tables = []
     for title, connections, key in (
@@ -164,7 +183,7 @@ def _operations(result: Any) -> str:
     ):
         rows = [
             (OPERATIONS[name], *(load.get(server, {}).get(key) for server in SERVERS), _lead(load))
-            for name, load in _loads(result, connections).items()
+            for name, load in loads_by_operation(result, connections).items()
         ]
         tables.append(
             _table((title, "Trinamo", "dynalite", "Dynoxide", "Trinamo's rate ÷ the faster peer's"), rows)
@@ -184,7 +203,7 @@ def _megabytes(size: int) -> str:
 
 
 def _variants(result: Any) -> str:
-    loads = _loads(result, 64)
+    loads = loads_by_operation(result, 64)
     rows = []
     for system, put in loads["put"].items():
         variant, get = system.partition(" ")[2], loads["get"][system]
@@ -225,45 +244,14 @@ def _backfill(result: Any) -> str:
     return _table(("Program", "Items", "Seconds", "CPU µs per item", "Peak memory"), rows)
 
 
-def _suite_headline(result: Any) -> str:
-    own, moto = (median(result["suite_ms"][system]) / 1000 for system in ("--trinamo", "moto"))
-    return (
-        f"An unedited suite of 150 tests took {own:.0f} seconds with Trinamo, and {moto:.0f} with moto"
-        " ([method and machine](docs/reference/performance.md))."
-    )
-
-
-def _rates_headline(result: Any) -> str:
-    loads = _loads(result, 16)
-    reads, writes = (round(loads[each]["trinamo"]["rate"], -3) for each in ("get-flat", "put-new"))
-    return f"With 16 connections, Trinamo served about {reads:,.0f} reads or {writes:,.0f} writes per second."
-
-
-def _start_headline(result: Any) -> str:
-    delay = (result["one_test_ms"]["--trinamo"] - result["one_test_ms"]["moto"]) / 1000
-    own, moto = (result["further_test_ms"][system] for system in ("--trinamo", "moto"))
-    # Like the table's ratios, a lead compares the two figures of each round.
-    leads = [
-        (int(count), median(theirs - ours for ours, theirs in zip(own[count], moto[count], strict=True)))
-        for count in own
+def _chaos(result: Any) -> str:
+    plain, disturbed = result["plain"], result["with_chaos"]
+    rows = [
+        (name, plain[key], disturbed[key], disturbed[key] / plain[key])
+        for name, key in (("The whole run", "whole_s"), ("The tests alone", "tests_s"))
     ]
-    difference = f"{abs(delay):.1f} seconds {'more' if delay > 0 else 'less'} than"
-    start = f"A run of one test takes {difference if round(delay, 1) else 'about as long as'} with moto."
-    if leads[0][1] <= 0:
-        return f"{start} Each further test is slower."
-    for (fewer, lead), (more, next_lead) in pairwise(leads):
-        if next_lead <= 0:
-            tables = fewer + (more - fewer) * lead / (lead - next_lead)
-            return f"{start} Each further test is faster, unless it creates more than about {tables:.0f} tables (interpolated)."
-    return f"{start} Each further test is faster, also if it creates {leads[-1][0]} tables."
+    return _table((f"Seconds for {plain['tests']} tests", "Plain", "With chaos and advice", "Ratio"), rows)
 
-
-HEADLINES: Final = {
-    "unedited": ("headline", _suite_headline),
-    "testing": ("start", _start_headline),
-    "servers": ("rates", _rates_headline),
-}
-"""For each benchmark that the README quotes: the name in its marker, and the function that writes its text."""
 
 BENCHMARKS: Final = {
     "unedited": Benchmark("testing --unedited --rounds 3", _unedited),
@@ -274,6 +262,11 @@ BENCHMARKS: Final = {
     ),
     "testing": Benchmark("testing --steps", _testing),
     "seeded": Benchmark("testing --seeded --rounds 3", _seeded),
+    "trading": Benchmark(
+        "latency --operations trade --rounds 1 --variant '--data {tmp}' --peers dynoxide --install-peers",
+        _trading,
+    ),
+    "chaos": Benchmark("chaos docs/examples test_library.py", _chaos),
     "limit": Benchmark("limit", _limit),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "operations": Benchmark(
