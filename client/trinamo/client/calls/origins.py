@@ -22,7 +22,7 @@ import attrs
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.ignored import has_ignored, nested_classes, nested_objects
 from trinamo.client.codec.places import Steps, Use
-from trinamo.client.codec.plain import StoredItem, from_attribute
+from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import Field, Record, TypedMap, field_of
 from trinamo.client.codec.scalars import Choice
 from trinamo.client.codec.targets import locate
@@ -99,10 +99,14 @@ class Origins:
     ) -> Callable[[StoredItem], Any]:
         """Return `load`, which also notes its objects. With `is_partial`, the items are parts of the table's items."""
         codec, key = self.codec, tuple(key)
+        cls = watch = None
 
         def watched(item: StoredItem) -> Any:
+            nonlocal cls, watch
             obj = load(item)
-            if (watch := watch_of(codec, obj.__class__, key)) is not None:
+            if obj.__class__ is not cls:
+                cls, watch = obj.__class__, watch_of(codec, obj.__class__, key)
+            if watch is not None and (is_partial or not watch.harmless.issuperset(item)):
                 self.note(watch, obj, item, is_partial=is_partial)
             return obj
 
@@ -211,7 +215,14 @@ class Watch:
         )
         self._nested = nested_classes(record)
         self._written: dict[frozenset[str], bool] = {}
-        self.changeable = [field for name in key if (field := record.field(name)) and self._may_change(field)]
+        self.changeable = [
+            (field, *self._writer(field))
+            for name in key
+            if (field := record.field(name)) and self._may_change(field)
+        ]
+        inspected = {name for name, _ in self._nested} | {field.attribute for field, _, _ in self.changeable}
+        self.harmless = (self._known or frozenset()) - inspected
+        """An item with only these attributes needs no note. Most items are such, so a query tests that first."""
 
     def is_whole(self, obj: Any, item: StoredItem) -> bool:
         """Return whether a put of an object decides each attribute of its item."""
@@ -225,22 +236,22 @@ class Watch:
     def moved(self, obj: Any, item: StoredItem) -> dict[str, Any]:
         """Return `Origin.moved`."""
         moved = {}
-        for field in self.changeable:
+        for field, write, plain_class in self.changeable:
             value, stored = getattr(obj, field.name, None), item.get(field.attribute)
+            if stored is None or (type(value) is plain_class and value == from_attribute(stored)):
+                continue
             with contextlib.suppress(ValueError):  # a write raises it
-                if self._is_entity:
-                    written = field.shape.dump(value)
-                else:
-                    written = (
-                        locate(self.record, (field.attribute,), False).used_for(Use.FIND).to_bound(value)
-                    )
-                if (
-                    stored is not None
-                    and written != stored
-                    and from_attribute(written) != from_attribute(stored)
-                ):
+                if (written := write(value)) != stored and from_attribute(written) != from_attribute(stored):
                     moved[field.attribute] = written
         return moved
+
+    def _writer(self, field: Field) -> tuple[Callable[[Any], AttributeValue], type | None]:
+        """Return the function that gives a key's field its stored form, and the class that it stores as it is."""
+        if self._is_entity:
+            return field.shape.dump, field.shape.plain_class
+        target = locate(self.record, (field.attribute,), False).used_for(Use.FIND)
+        has_serializer = target.rules is not None and target.rules.serializes
+        return target.to_bound, None if has_serializer else field.shape.plain_class
 
     def _may_change(self, field: Field) -> bool:
         has_code = self.record.rules(field.attribute) is not None or field.name in self.record.code.assigned
