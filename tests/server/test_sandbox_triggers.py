@@ -1,5 +1,6 @@
 """Triggers in sandboxes: their functions get the records of one test, and nothing is left to the next."""
 
+import json
 from contextlib import asynccontextmanager
 
 import pytest
@@ -76,6 +77,30 @@ async def test_a_function_gets_the_later_changes_of_its_sandbox_and_of_its_own_w
         await box.do("catch-up")
         assert function.taken == ["a", "a!", "a!!"]
         assert await shown(out) == [("notes-1", box.id)]
+
+
+async def test_a_wait_covers_the_writes_of_a_call_that_began_in_an_earlier_round(autojump_clock):
+    def relay(key, before_s, after_s):
+        async def act(keys):
+            if key in keys:
+                await trio.sleep(before_s)
+                await box.put(f"{key}!")
+                await trio.sleep(after_s)
+
+        return act
+
+    def only(key):
+        return {"Filters": [{"Pattern": json.dumps({"dynamodb": {"Keys": {"pk": {"S": [key]}}}})}]}
+
+    async with opened() as (_, box, nursery):
+        last = await Function().add(
+            box, nursery, FilterCriteria=only("a!!"), MaximumBatchingWindowInSeconds=5
+        )
+        await Function(relay("a!", 4, 0)).add(box, nursery, FilterCriteria=only("a!"))
+        await Function(relay("a", 1, 2)).add(box, nursery, FilterCriteria=only("a"))
+        await box.put("a")
+        await box.do("catch-up")
+        assert last.taken == ["a!!"]
 
 
 @pytest.mark.slow

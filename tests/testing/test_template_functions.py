@@ -199,6 +199,33 @@ def test_a_handler_that_the_tests_import_is_the_same_module(tmp_path):
     )
 
 
+UNDER_WAY = """
+os.environ["TARGET"] = "totals"
+import sys, threading; sys.path.append("totals")
+from totals import app
+
+def test_under_way(dynamodb_functions, monkeypatch):
+    began, awaited, handler = threading.Event(), threading.Event(), app.handler
+    monkeypatch.setattr(app, "handler", lambda *given: (began.set(), awaited.wait(), handler(*given)))
+    trigger = dynamodb_functions.triggers["orders-Totals"]._trigger
+    caught_up = trigger.caught_up
+    monkeypatch.setattr(trigger, "caught_up", lambda: awaited.set() or caught_up())
+    order("a")
+    began.wait()
+    dynamodb_functions.caught_up()
+    assert [each["id"] for each in items("audit")] == ["a"]
+"""
+
+
+def test_a_wait_covers_the_writes_of_a_call_that_is_under_way(tmp_path):
+    # The window keeps Audit from beginning its call before that of Totals ends.
+    window = "BatchSize: 2\n            MaximumBatchingWindowInSeconds: 1"
+    template = TEMPLATE.replace("BatchSize: 2", window, 1)
+    project(tmp_path, UNDER_WAY, "Audit Totals", **{"template.yaml": template})
+    output = pytest_run(tmp_path)
+    assert "1 passed" in output, output
+
+
 COUNTED = """
 def test_count(dynamodb_functions):
     order("a")

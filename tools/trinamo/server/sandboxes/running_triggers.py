@@ -118,7 +118,7 @@ class RunningTriggers:
             del self._running[name]
 
     async def catch_up(self, deadline: float, limit_s: float) -> Tree:
-        """Wait once for each trigger. Returns the `calls` of each so far, the `failure` of one, and why one is `late`.
+        """Wait once for each trigger. Returns the `finished` records of each, the `failure` of one, and why one is `late`.
 
         `limit_s` is the length of the whole wait, for that text.
         """
@@ -131,9 +131,9 @@ class RunningTriggers:
                 except Exception as error:  # noqa: BLE001 - it is that of the user's function
                     failure = f"the trigger {name} keeps failing: {error}"
                     break
-        calls = {name: running.trigger.statistics.calls for name, running in self._running.items()}
+        finished = {name: each.trigger._invoker.finished_records for name, each in self._running.items()}
         late = waited_for._why_late(limit_s) if waited_for and limit.cancelled_caught else None
-        return {"calls": calls, "failure": failure, "late": late}
+        return {"finished": finished, "failure": failure, "late": late}
 
     def polled(self, name: str) -> PolledFunction | None:
         running = self._running.get(name)

@@ -129,17 +129,16 @@ class SandboxTriggers:
     async def caught_up(self, sandbox: Sandbox, limit_s: float = WAIT_MAX_S) -> None:
         """Return when the triggers have processed all records, including those that their functions have written.
 
-        A function may write to a table whose trigger has already been waited for. So the wait is repeated in rounds,
-        until the numbers of calls stay the same.
+        The wait is repeated in rounds, until `Invoker.finished_records` stays the same.
         """
-        clock, previous_calls = self._cluster.clock, None
+        clock, earlier = self._cluster.clock, None
         deadline = clock.monotonic() + limit_s
         while sandbox.spec.has_triggers:
             expected = self._specs(sandbox).keys()
             seconds = deadline - clock.monotonic()
             wait = {"id_": sandbox.spec.id, "seconds": min(seconds, WAIT_MAX_S), "limit_s": limit_s}
             parts = list(filter(None, await self._everywhere("catch up", **wait)))
-            calls = {name: count for part in parts for name, count in part["calls"].items()}
+            finished = {name: count for part in parts for name, count in part["finished"].items()}
             for part in parts:
                 if part["failure"] is not None:
                     raise BadControlRequest(part["failure"])
@@ -148,13 +147,13 @@ class SandboxTriggers:
                     raise BadControlRequest(late[0])
                 continue
             # A trigger is lost if the sandbox had it before and after this round, but no process runs it.
-            if lost := sorted((expected & self._specs(sandbox).keys()) - calls.keys()):
+            if lost := sorted((expected & self._specs(sandbox).keys()) - finished.keys()):
                 raise BadControlRequest(
                     f"the trigger {lost[0]} is not running, because its process or the last reset has failed; reset the sandbox"
                 )
-            if calls == previous_calls:  # no function has run during a whole round
+            if finished == earlier:
                 return
-            previous_calls = calls
+            earlier = finished
 
     async def _catch_up(self, id_: str, seconds: float, limit_s: float) -> Tree | None:
         if (sandbox := self._sandboxes.get(id_)) is None:

@@ -32,7 +32,7 @@ async def drain(triggers: Mapping[Trigger, float], clock: Clock, seconds: float,
     waited_for: set[Trigger] = set()
 
     def count_records() -> dict[Trigger, int]:
-        return {each: each.statistics.records + each.statistics.discarded for each in triggers}
+        return {each: each._invoker.finished_records for each in triggers}
 
     async def wait_for(trigger: Trigger, before: float) -> None:
         waited_for.add(trigger)

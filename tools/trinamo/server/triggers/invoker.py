@@ -72,6 +72,12 @@ class Invoker:
         on_stuck: Callable[[], None],
     ) -> None:
         self.statistics = Statistics()
+        self.finished_records = 0
+        """Records that were processed, or discarded and reported.
+
+        A wait for several triggers repeats until this stays the same, because a function may write to a table whose
+        trigger was already waited for. The count of calls cannot show that, since it rises before the call's writes.
+        """
         self.discarded: list[DiscardedRecords] = []
         """The last `DISCARDED_KEPT` discards."""
         self.stuck: dict[str, BaseException] = {}
@@ -121,6 +127,7 @@ class Invoker:
         error: str | None = None
         pause_s = RETRY_MIN_S
         while not delivery.over:
+            unfinished = len(delivery.unfinished)
             discarded, is_forwarded = delivery.discard_expired(self._context.wall()), False
             if discarded is not None:
                 self.failed_calls.pop(shard_id, None)
@@ -137,6 +144,7 @@ class Invoker:
                 elif error is not None and not batch.is_narrowing:
                     await batch.pause.wait(pause_s * (0.5 + self._context.random.random()))
                 pause_s = RETRY_MIN_S if error is None else min(2 * pause_s, RETRY_MAX_S)
+            self.finished_records += unfinished - len(delivery.unfinished)
             if delivery.done is not None:
                 is_shared = delivery.done == (delivery.pending or following)
                 at = AT + delivery.done if is_shared else delivery.done

@@ -38,9 +38,8 @@ class TemplateFunctions:
     async def _catch_up(self, seconds: float) -> None:
         clock, earlier, waited_for = self._cluster.clock, None, None
         with clock.cancel_scope(clock.monotonic() + seconds):
-            # A function may write to a table whose trigger has already been waited for.
-            while (calls := [each.statistics.calls for each in self._started]) != earlier:
-                earlier = calls
+            while (finished := [each._invoker.finished_records for each in self._started]) != earlier:
+                earlier = finished
                 for waited_for in self._started:
                     await waited_for.caught_up()
             return
