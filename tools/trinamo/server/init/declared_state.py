@@ -26,6 +26,7 @@ from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.model.tables.table_description import table_description
 from trinamo.server.init.policies import deployed_policy
+from trinamo.server.init.setting_readers import tags_of
 from trinamo.server.init.state import (
     INSIGHTS_MODE,
     PUT_ACTION,
@@ -37,7 +38,6 @@ from trinamo.server.init.state import (
     TableState,
     policy_text,
     scaling_of,
-    tags_of,
 )
 from trinamo.server.init.tables import LATEST_STREAM, InitialReplica, InitialTable, Request
 

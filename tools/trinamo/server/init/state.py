@@ -1,24 +1,26 @@
-"""All settings of a table that a template can declare, and the requests that read them from an existing table.
+"""All settings of a table that a template can declare, and the requests that read them from an existing table."""
 
-`copy` and `simulate` use the readers of single settings, because each has its own answer to a request that fails.
-"""
-
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final, NamedTuple
 
 import attrs
 
 from trinamo.gateway.operations.scaling.shapes import named_target
-from trinamo.model.backups.backups import PERIOD_DAYS_MAX
 from trinamo.model.requests.arns import aws_partition
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
 from trinamo.model.settings.policy_documents import shown_document
+from trinamo.server.init.setting_readers import (
+    ON_STATUSES,
+    Ask,
+    read_expiry,
+    read_pages,
+    read_policy,
+    read_recovery_days,
+    read_tags,
+)
 from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, Request
-
-Ask = Callable[[str, Request], Awaitable[Request]]
-"""Performs an operation in one account and Region. Raises `ApiError`."""
 
 TABLE: Final = TABLE_ARN
 STREAM: Final = LATEST_STREAM
@@ -35,7 +37,6 @@ _SCALING_MEMBERS: Final = {
     PUT_POLICY: ("PolicyName", "PolicyType", "TargetTrackingScalingPolicyConfiguration"),
     PUT_ACTION: ("ScheduledActionName", "Schedule", "Timezone", "StartTime", "EndTime", "ScalableTargetAction"),
 }  # fmt: skip
-_ON: Final = ("ENABLED", "ENABLING")
 
 
 class ScalingKey(NamedTuple):
@@ -105,11 +106,6 @@ class TableState:
         return [each for each in regions if each != own]
 
 
-def tags_of(listed: Iterable[Request]) -> dict[str, str]:
-    """Return tags by their keys, without those that AWS adds."""
-    return {each["Key"]: each["Value"] for each in listed if not each["Key"].startswith("aws:")}
-
-
 def policy_text(document: str, region: str) -> str:
     """Return the same text for all spellings of a policy."""
     return shown_document(document, aws_partition(region))
@@ -142,39 +138,12 @@ async def read_state(ask: Ask, name: str, region: str) -> TableState:
             if policy := await read_policy(ask, state.described.get(resource)):
                 state.policies[resource] = policy_text(policy, region)
     with _optional(state, "insights"):
-        for each in await _listed(ask, "ListContributorInsights", by_name, "ContributorInsightsSummaries"):
-            if each.get("ContributorInsightsStatus") in _ON:
+        for each in await read_pages(ask, "ListContributorInsights", by_name, "ContributorInsightsSummaries"):
+            if each.get("ContributorInsightsStatus") in ON_STATUSES:
                 state.insights[each.get("IndexName", "")] = each.get("ContributorInsightsMode", INSIGHTS_MODE)
     with _optional(state, "scaling"):
         state.scaling = await _read_scaling(ask, state)
     return state
-
-
-async def read_expiry(ask: Ask, name: str) -> str | None:
-    """Return the attribute of a table's TTL, if that is on."""
-    ttl = (await ask("DescribeTimeToLive", {"TableName": name})).get("TimeToLiveDescription", {})
-    return ttl.get("AttributeName") if ttl.get("TimeToLiveStatus") in _ON else None
-
-
-async def read_recovery_days(ask: Ask, name: str) -> int | None:
-    """Return the period of a table's PITR, if that is on."""
-    answer = await ask("DescribeContinuousBackups", {"TableName": name})
-    recovery = (answer.get("ContinuousBackupsDescription") or {}).get("PointInTimeRecoveryDescription") or {}
-    days: int = recovery.get("RecoveryPeriodInDays") or PERIOD_DAYS_MAX
-    return days if recovery.get("PointInTimeRecoveryStatus") in _ON else None
-
-
-async def read_tags(ask: Ask, arn: str | None) -> dict[str, str]:
-    return tags_of(await _listed(ask, "ListTagsOfResource", {"ResourceArn": arn}, "Tags"))
-
-
-async def read_policy(ask: Ask, arn: str | None) -> str | None:
-    try:
-        return (await ask("GetResourcePolicy", {"ResourceArn": arn})).get("Policy")
-    except ApiError as error:
-        if error.code != "PolicyNotFoundException":
-            raise
-        return None
 
 
 @contextmanager
@@ -191,7 +160,7 @@ async def _read_scaling(ask: Ask, state: TableState) -> dict[ScalingKey, Request
 
     async def listed(member: str, **selection: Any) -> list[Request]:
         request = {"ServiceNamespace": "dynamodb", **selection}
-        return await _listed(ask, f"{AUTO_SCALING_PREFIX}Describe{member}", request, member)
+        return await read_pages(ask, f"{AUTO_SCALING_PREFIX}Describe{member}", request, member)
 
     targets = await listed("ScalableTargets", ResourceIds=ids)
     policies, actions = list[Request](), list[Request]()
@@ -199,13 +168,3 @@ async def _read_scaling(ask: Ask, state: TableState) -> dict[ScalingKey, Request
         policies += await listed("ScalingPolicies", ResourceId=resource)
         actions += await listed("ScheduledActions", ResourceId=resource)
     return scaling_of(targets, policies, actions)
-
-
-async def _listed(ask: Ask, operation: str, request: Request, member: str) -> list[Request]:
-    entries, token = list[Request](), None
-    while True:
-        page = await ask(operation, request | ({"NextToken": token} if token else {}))
-        entries += page.get(member) or ()
-        if page.get("NextToken") in (None, "", token):
-            return entries
-        token = page["NextToken"]
