@@ -39,9 +39,9 @@ IN_PLACE: Final = (
     " UpdateExpression, with the call's checks as its condition."
 )
 CHECK: Final = (
-    "Make the call's whole check the write's condition, and store a new request ID. If the condition fails, read"
-    " consistently, and act as on a failed check unless you find your ID. If any branch writes values from the read, or"
-    " makes more writes, use an optimistic lock instead."
+    "Make the call's whole check the write's condition, such as attribute_not_exists, and store a new request"
+    " ID. If the condition fails, read consistently, and act as on a failed check unless you find your ID. If any branch"
+    " writes values from the read, or makes more writes, use an optimistic lock instead."
 )
 TAKE_LOCK: Final = (
     "Take the lock with one write that stores a new ID, under the condition that the lock passes the call's check or"
