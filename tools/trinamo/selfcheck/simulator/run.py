@@ -433,8 +433,7 @@ class _Run:
 
     def _expect_lost_entries(self, node: NodeId) -> None:
         self._invariants.expect_lost_entries(node)
-        if self._has_one_machine:
-            self._partitions.expect_lost_entries()
+        self._partitions.expect_lost_entries(of_all_nodes=self._has_one_machine)
 
     def _on_error_logged(self, line: str) -> None:
         """An error is a failure of the seed, unless it is a storage error of a node whose disk was made to fail.

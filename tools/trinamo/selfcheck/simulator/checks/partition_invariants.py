@@ -66,10 +66,16 @@ class PartitionInvariants:
     _forgotten: set[bytes] = attrs.Factory(set)
     """The committed transactions that were removed from the ledger."""
 
-    def expect_lost_entries(self) -> None:
-        """Forget what the entries so far have said, because all replicas may lose them."""
-        for known in self._ends, self._feeds, self._committed, self._forgotten:
-            known.clear()
+    def expect_lost_entries(self, *, of_all_nodes: bool) -> None:
+        """Forget what the entries so far have said, if a power failure may take them.
+
+        One node is enough to lose a transaction's decision or its end (docs/design/raft.md, "What survives").
+        """
+        self._committed.clear()
+        self._forgotten.clear()
+        if of_all_nodes:
+            self._ends.clear()
+            self._feeds.clear()
 
     def on_gap(self, partition: PartitionId) -> None:
         self._feeds.pop(partition, None)  # the missing entries may have moved or removed any cursor
