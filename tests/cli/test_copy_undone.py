@@ -189,6 +189,37 @@ async def test_an_own_write_without_a_response_is_not_taken_for_another_programs
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("late_s", "undone"), [(5, 0), (1000, 1)])
+@pytest.mark.parametrize("failure", [Lost("no response"), RuntimeError("crash")])
+async def test_an_own_write_may_arrive_after_later_ones_until_its_signature_expires(
+    autojump_clock, runs, line, monkeypatch, failure, late_s, undone
+):
+    async def copy_version(number):
+        await line.put("orders", "a", version={"N": str(number)})
+        return await runs.run()
+
+    def fail(operation, request):
+        if operation == "PutItem":
+            line.after = lambda *_: None
+            unanswered.append(request)
+            raise failure
+
+    unanswered = []
+    await copy_version(0)
+    await line.put("orders", "a", version={"N": "1"})
+    line.after = fail
+    try:
+        await runs.run()
+    except* RuntimeError:
+        pass
+    await copy_version(2)
+    later = line.client.environment.wall() + late_s
+    monkeypatch.setattr(type(line.client.environment), "wall", lambda _: later)
+    await line.client.call("PutItem", *unanswered)
+    assert await copy_version(3) == undone
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("life_s", "undone"), [(100, 0), (10_000, 1)])
 async def test_only_the_deletion_of_an_expired_item_is_no_write_of_another_program(
     autojump_clock, runs, line, life_s, undone

@@ -3,6 +3,7 @@
 1. An item is read before it is written. If the ledger does not know that item, another program has written it.
 2. The write returns the item that it replaces, which shows a write that came after the read.
 3. The ledger has the old and the new item until the write is acknowledged. So after a crash, either counts as the copy's own.
+   A write without a response may even arrive after later ones, so the ledger keeps it for a while.
 4. A key that the ledger knows to be absent is inserted first, which is faster. If that fails, the rules above apply.
 5. If the user may not send the requests of 1 or 2, only a copy that repairs the target goes on.
 """
@@ -87,7 +88,11 @@ class GuardedWriter:
         for (key, state), known in zip(states.items(), self.ledger.read(name, list(states)), strict=True):
             old = present.get(key)
             records[key] = Written(_hash(old), _hash(state.item), self._expires(old, state.item))
-            if records[key].old != records[key].new and known is not None and not self._is_own(old, known):
+            if known is None:
+                continue
+            if known.old != known.new:
+                self._note_unanswered(key, known)
+            if records[key].old != records[key].new and not self._is_own(key, old, known):
                 self.on_undone(name, state.key, old)
                 undone += 1
         self.ledger.write(name, records, undone=undone)
@@ -100,7 +105,7 @@ class GuardedWriter:
 
         async def write_some(keys: Iterator[bytes]) -> None:
             for key in keys:
-                await self._write_one(states[key], records[key])
+                await self._write_one(key, states[key], records[key])
                 on_items(1)
 
         async with trio.open_nursery() as nursery:
@@ -128,7 +133,7 @@ class GuardedWriter:
         if not self.repair:
             raise unguarded(operation, self.target) from None
 
-    async def _write_one(self, state: ItemState, record: Written) -> None:
+    async def _write_one(self, key: bytes, state: ItemState, record: Written) -> None:
         operation = "DeleteItem" if state.item is None else "PutItem"
         request: dict[str, Any] = {"Key": state.key} if state.item is None else {"Item": state.item}
         try:
@@ -136,6 +141,7 @@ class GuardedWriter:
                 operation, request | {"TableName": self.target.name, "ReturnValues": "ALL_OLD"}
             )
         except OutcomeUnknown:
+            self._note_unanswered(key, record)
             await write_states(self.target, [state])  # the client repeats a write that returns nothing
             return
         except NotAuthorized as error:
@@ -144,14 +150,19 @@ class GuardedWriter:
             await write_states(self.target, [state])
             return
         replaced = answer.get("Attributes") or None
-        if not self._is_own(replaced, record):
+        if not self._is_own(key, replaced, record):
             self.on_undone(self.target.name, state.key, replaced)
             self.ledger.write(self.target.name, {}, undone=1)
 
-    def _is_own(self, item: Item | None, record: Written) -> bool:
+    def _note_unanswered(self, key: bytes, record: Written) -> None:
+        self.ledger.note_unanswered(self.target.name, key, record.new, self.target.caller.environment.wall())
+
+    def _is_own(self, key: bytes, item: Item | None, record: Written) -> bool:
         now = self.target.caller.environment.wall()
         has_expired = item is None and record.expires is not None and record.expires <= now + CLOCK_SKEW_S
-        return has_expired or _hash(item) in (record.old, record.new)
+        if has_expired or _hash(item) in (record.old, record.new):
+            return True
+        return self.ledger.is_unanswered(self.target.name, key, _hash(item), now)
 
     def _expires(self, *items: Item | None) -> float | None:
         values = ((item or {}).get(self.expiry or "", {}).get("N") for item in items)

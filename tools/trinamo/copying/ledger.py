@@ -14,6 +14,8 @@ from trinamo.copying.progress import CopyFailed
 
 ABSENT: Final = b""
 """The fingerprint for a key without an item."""
+LATE_MAX_S: Final = 900.0
+"""A request may arrive until its signature expires."""
 
 _SCHEMA: Final = """
 PRAGMA journal_mode = WAL;
@@ -23,6 +25,9 @@ CREATE TABLE IF NOT EXISTS targets (
 );
 CREATE TABLE IF NOT EXISTS writes (
     target INTEGER, key BLOB, old BLOB, new BLOB, expires REAL, PRIMARY KEY (target, key)
+) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS unanswered (
+    target INTEGER, key BLOB, new BLOB, until REAL, PRIMARY KEY (target, key, new)
 ) WITHOUT ROWID;
 """
 
@@ -79,6 +84,20 @@ class Ledger:
             rows = [(target, key, *record) for key, record in records.items()]
             database.executemany("REPLACE INTO writes VALUES (?, ?, ?, ?, ?)", rows)
             database.execute("UPDATE targets SET undone = undone + ? WHERE id = ?", (undone, target))
+
+    def note_unanswered(self, name: str, key: bytes, new: bytes, now: float) -> None:
+        """Record a write that got no response. `now` is the wall clock."""
+        row = self._target(name)[0], key, new, now + LATE_MAX_S
+        with self._transaction() as database:
+            database.execute("DELETE FROM unanswered WHERE until < ?", (now,))
+            database.execute("REPLACE INTO unanswered VALUES (?, ?, ?, ?)", row)
+
+    def is_unanswered(self, name: str, key: bytes, new: bytes, now: float) -> bool:
+        """Return whether such a write got no response, so recently that it may have arrived after later ones."""
+        query = "SELECT 1 FROM unanswered WHERE target = ? AND key = ? AND new = ? AND until >= ?"
+        row = self._target(name)[0], key, new, now
+        with self._transaction() as database:
+            return database.execute(query, row).fetchone() is not None
 
     def close(self, *, remove: bool = False) -> None:
         if self._database is not None:
