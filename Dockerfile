@@ -1,13 +1,13 @@
 # Builds a container image: `docker build -t trinamo . && docker run --rm -p 127.0.0.1:8000:8000 trinamo`
 # With `--target dynamodb-local`, the image has the user and the default command of amazon/dynamodb-local (docs/server/containers.md).
-FROM python:3.13-slim AS build
+FROM python:3.14-slim AS build
 WORKDIR /src
 COPY . .
 RUN python -m venv /opt/trinamo \
  && /opt/trinamo/bin/pip install --no-cache-dir --quiet --disable-pip-version-check --constraint requirements.lock . \
  && /opt/trinamo/bin/pip uninstall --quiet --yes pip
 
-FROM python:3.13-slim AS server
+FROM python:3.14-slim AS server
 # Health checks in Compose files call curl, and need bash as /bin/sh. Their volumes and working directories are in the home of dynamodblocal.
 RUN apt-get update && apt-get install --yes --no-install-recommends curl && rm -rf /var/lib/apt/lists/* \
  && ln -sf /bin/bash /bin/sh \

@@ -6,8 +6,6 @@ import subprocess
 import tarfile
 from pathlib import Path
 
-from archives import extract_all
-
 ROOT = Path(__file__).resolve().parents[1]
 COMMIT = "c05f3524"  # 0.18.0
 
@@ -29,4 +27,4 @@ def is_unchanged(*paths: str) -> bool:
 def extract(folder: Path, *paths: str) -> None:
     archive = subprocess.check_output(["git", "archive", COMMIT, *paths], cwd=ROOT)
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        extract_all(files, folder)
+        files.extractall(folder)

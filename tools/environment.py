@@ -1,4 +1,4 @@
-"""Sets up the project's virtual environment, `.venv`, with pip, and locks its versions. It needs only Python 3.11 or newer.
+"""Sets up the project's virtual environment, `.venv`, with pip, and locks its versions. It needs only Python 3.14 or newer.
 
 `tools/dev` and `tools/test` compare a stamp file to see whether `.venv` is ready, and run this script if it is not.
 

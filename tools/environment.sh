@@ -17,20 +17,20 @@ prepare() {
 # Prints $PYTHON if it is usable. Otherwise it prefers a Python for which every package has a wheel.
 find_python() {
     local check candidate
-    local supported='import sys; sys.exit(sys.version_info < (3, 11))'
-    local preferred='import sys, ensurepip; sys.exit(not (3, 11) <= sys.version_info < (3, 15))'
+    local supported='import sys; sys.exit(sys.version_info < (3, 14))'
+    local preferred='import sys, ensurepip; sys.exit(sys.version_info[:2] != (3, 14))'
     if [[ -n ${PYTHON:-} ]] && "$PYTHON" -c "$supported" 2>/dev/null; then
         echo "$PYTHON"
         return
     fi
     for check in "$preferred" "import ensurepip; $supported" "$supported"; do
-        for candidate in python3 python3.{14..11} python python3.{15..20}; do
+        for candidate in python3 python3.14 python python3.{15..20}; do
             if "$candidate" -c "$check" 2>/dev/null; then
                 echo "$candidate"
                 return
             fi
         done
     done
-    echo "trinamo: Python 3.11 or newer is needed" >&2
+    echo "trinamo: Python 3.14 or newer is needed" >&2
     echo false
 }

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parent.parent / "pyproject.toml"
-PYTHONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
+PYTHONS = ("3.14", "3.15")
 PLATFORMS = (
     "x86_64-manylinux_2_28",
     "aarch64-manylinux_2_28",
@@ -29,7 +29,6 @@ GAPS = {
     "cbor2": r".* x86_64-apple-darwin",
     "google-crc32c": r".* (.*-musl|aarch64-pc-windows-msvc)",
     "orjson": r"3\.15 .*-manylinux_2_28",
-    "pyyaml": r"3\.11 aarch64-pc-windows-msvc",
 }
 """Packages that are built from source on the targets, `PYTHON PLATFORM`, that match."""
 

@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]
+        python: ["3.14", "3.15"]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -20,6 +20,6 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
       - uses: actions/setup-node@v5
-        with: {node-version: "lts/*"}
+        with: {node-version: "26"}
       - run: pip install uv
       - run: tools/test-newest

@@ -19,11 +19,9 @@ jobs:
       - name: The website must not say that the packages are unpublished
         run: if git grep -nE 'not (yet )?on (PyPI|npm)' README.md docs; then exit 1; fi
       - uses: actions/setup-python@v6
-        with: {python-version: "3.13"}
-      - uses: actions/setup-node@v5
-        with: {node-version: "24"}
-      - uses: actions/setup-go@v6
-        with: {go-version-file: docs/examples/go/go.mod, cache: false}
+        with: {python-version-file: .python-version}
+      - uses: ./.github/actions/toolchains
+        with: {shard: release}
       - uses: mamba-org/setup-micromamba@v3 # this and Wine: for tools/test-windows
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64
       - run: .ci/run --all
@@ -43,7 +41,7 @@ jobs:
       id-token: write
     steps:
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
-        with: {node-version: "24"}
+        with: {node-version: "26"}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist/}
       - run: |

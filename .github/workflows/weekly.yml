@@ -1,4 +1,4 @@
-# Runs what a release leaves out: new seeds, and the soak tests on the oldest Python, which the test of the lowest versions needs.
+# Runs what a release leaves out: new seeds. It also runs the soak tests between releases.
 name: weekly
 on:
   schedule:
@@ -14,7 +14,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/set-up
-        with: {python: "3.13"}
       - run: tools/test-new-seeds 500
 
   soak:
@@ -24,9 +23,6 @@ jobs:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
       - uses: ./.github/actions/set-up
-        with: {python: "3.11"}
-      - uses: actions/setup-node@v5
-        with: {node-version: "24"}
-      - uses: actions/setup-go@v6
-        with: {go-version-file: docs/examples/go/go.mod, cache: false}
+      - uses: ./.github/actions/toolchains
+        with: {shard: soak}
       - run: .ci/run --slow -m soak

@@ -8,15 +8,11 @@ import gzip
 import hashlib
 import json
 import re
+from compression import zstd
 from decimal import Decimal
 from random import Random
 
 import attrs
-
-try:
-    from compression import zstd
-except ImportError:
-    from backports import zstd
 
 BOM = "\ufeff"
 LINE_ENDS = ("\n", "\r\n", "\r")

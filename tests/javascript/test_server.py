@@ -161,18 +161,18 @@ def test_a_python_without_all_wheels_is_used_until_another_is_installed(project)
     fake_python(project.bin / "python3", 3, 15)
     assert project.run("trinamo", "--version").endswith("once\nmade with (3, 15)\n")
     assert project.run("trinamo", "--version") == "made with (3, 15)\n"
-    fake_python(project.bin / "python3.12", 3, 12)
-    assert project.run("trinamo", "--version").endswith("once\nmade with (3, 12)\n")
-    assert project.run("trinamo", "--version") == "made with (3, 12)\n"
+    fake_python(project.bin / "python3.14", 3, 14)
+    assert project.run("trinamo", "--version").endswith("once\nmade with (3, 14)\n")
+    assert project.run("trinamo", "--version") == "made with (3, 14)\n"
 
 
 def test_uv_takes_a_newer_python_if_it_gets_none_with_all_wheels(project):
     (project.bin / "trinamo").unlink()
     fake_python(project.bin / "newest", 3, 15)
-    venv = 'echo "$4" >> requests; [ "$4" = ">=3.11" ] && newest -I -m venv "$5"'
+    venv = 'echo "$4" >> requests; [ "$4" = ">=3.14" ] && newest -I -m venv "$5"'
     script(project.bin / "uv", f'if [ "$1" = venv ]; then {venv}; fi')
     assert project.run("trinamo", "--version").endswith("made with (3, 15)\n")
-    assert (project.folder / "requests").read_text().split() == [">=3.11,<3.15", ">=3.11"]
+    assert (project.folder / "requests").read_text().split() == [">=3.14,<3.15", ">=3.14"]
 
 
 def test_a_file_may_lose_its_environment(project):
@@ -184,7 +184,7 @@ def test_uvx_runs_only_the_source_that_the_user_names(project):
     (project.bin / "trinamo").unlink()
     script(project.bin / "uvx", 'echo "cannot find $3" >&2; exit 1')
     output = project.run("jest", "short-1", status=1)
-    assert "the server needs uv, or Python 3.11 or newer" in output
+    assert "the server needs uv, or Python 3.14 or newer" in output
 
     project.configure(init="tables.json", **{"from": "../checkout"})
     assert "cannot find ../checkout" in project.run("jest", "short-1", status=1)

@@ -11,7 +11,6 @@ from typing import Any, Final
 import attrs
 import trio
 
-from archives import extract_all
 from cluster.clusters import LIMIT_S
 from migration.answers import Owner, Tree, read_everything
 from trinamo.gateway.http.protocol import DYNAMODB, STREAMS, TARGETS, ApiRequest
@@ -40,7 +39,7 @@ class Directory:
 
 def unpack(name: str, folder: Path) -> Directory:
     with tarfile.open(FIXTURES / f"{name}.tar.xz") as archive:
-        extract_all(archive, folder)
+        archive.extractall(folder)
     recorded = json.loads((folder / "answers.json").read_text())
     return Directory(
         folder / "data", with_corrections(with_sorted_sets(recorded["answers"])), recorded["time"]

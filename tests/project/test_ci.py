@@ -1,4 +1,4 @@
-"""Which Pythons `.ci/run` chooses, and what it reports. Small scripts take the place of the Pythons and of the steps."""
+"""Which Python `.ci/run` chooses, and what it reports. Small scripts take the place of the Pythons and of the steps."""
 
 import re
 import shutil
@@ -18,9 +18,9 @@ esac"""
 
 
 def run_ci(folder, set_ups, *arguments, failing=None):
-    """`set_ups` has the exit status of the set-up for each installed version. `python3` is 3.12."""
+    """`set_ups` has the exit status of the set-up for each installed version. `python3` is 3.99."""
     scripts = {f"bin/python{each}": PYTHON.format(version=each, status=set_ups[each]) for each in set_ups}
-    scripts["bin/python3"] = PYTHON.format(version="3.12", status=0)
+    scripts["bin/python3"] = PYTHON.format(version="3.99", status=0)
     for name in "check", "test", "test-last-docs":
         scripts[f"tools/{name}"] = (
             f"echo ran {name} $1 in .venv$TRINAMO_VENV_SUFFIX; exit {int(name == failing)}"
@@ -30,7 +30,7 @@ def run_ci(folder, set_ups, *arguments, failing=None):
     for name, text in scripts.items():
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")
         (folder / name).chmod(0o755)
-    for name in ".ci/run", "tools/environment.sh":
+    for name in ".ci/run", ".python-version", "tools/environment.sh":
         shutil.copy2(ROOT / name, folder / name)
     for name in "bash", "cat", "cp", "dirname", "env", "mkdir", "mktemp", "rm":
         (folder / "bin" / name).symlink_to(shutil.which(name))
@@ -40,20 +40,12 @@ def run_ci(folder, set_ups, *arguments, failing=None):
     return ended.returncode, re.sub(r" \d+ s\b", "", ended.stdout).splitlines()
 
 
-@pytest.mark.parametrize(
-    ("set_ups", "environment", "quick", "slow"),
-    [
-        ({"3.11": 0, NEWEST: 0}, f".venv-{NEWEST}", NEWEST, "3.11"),
-        ({"3.11": 0, NEWEST: 1}, ".venv", f"3.11 ({NEWEST} was not set up)", "3.11"),
-        ({}, ".venv", f"3.12 ({NEWEST} was not set up)", "3.12 (3.11 was not set up)"),
-    ],
-)
-def test_the_last_line_names_the_python_of_each_tier(tmp_path, set_ups, environment, quick, slow):
+@pytest.mark.parametrize(("set_ups", "used"), [({NEWEST: 0}, NEWEST), ({NEWEST: 1}, "3.99"), ({}, "3.99")])
+def test_the_last_line_names_the_python_which_has_rocksdb_if_possible(tmp_path, set_ups, used):
     status, lines = run_ci(tmp_path, set_ups)
     assert status == 0
-    assert {f"ran test in {environment}", "ran test --slow in .venv", "ran check in .venv"} <= set(lines)
-    assert f"tools/test on Python {quick}," in lines[-1]
-    assert f"tools/test --slow on Python {slow}," in lines[-1]
+    assert {"ran test in .venv", "ran test --slow in .venv", "ran check in .venv"} <= set(lines)
+    assert f"took on Python {used}," in lines[-1]
 
 
 @pytest.mark.slow
@@ -64,7 +56,5 @@ def test_each_step_can_fail_the_run(tmp_path, step):
     assert f"tools/{step} FAILED" in lines[-1]
 
 
-def test_a_release_checks_the_source_and_keeps_the_python_of_the_machine(tmp_path):
-    ended = run_ci(tmp_path, {"3.11": 0, "3.12": 0, NEWEST: 0}, "--all")
-    assert ended == (0, ["ran check in .venv", "ran test --all in .venv"])
-    assert "3.12" in (tmp_path / ".venv/bin/python").read_text()
+def test_a_release_checks_the_source(tmp_path):
+    assert run_ci(tmp_path, {NEWEST: 0}, "--all") == (0, ["ran check in .venv", "ran test --all in .venv"])

@@ -1,6 +1,5 @@
 """The lock file, and how `tools/dev` and `tools/test` set up `.venv`."""
 
-import importlib.metadata
 import json
 import os
 import re
@@ -13,7 +12,6 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
-from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -45,11 +43,6 @@ def test_lock_holds_names_versions_and_markers_only() -> None:
         assert re.fullmatch(r"[A-Za-z0-9_.-]+==[0-9][0-9a-z.]*(; \w+ \S+ '[\w.]+')?", line)
 
 
-def test_numpy_is_locked_only_where_that_version_has_a_wheel() -> None:
-    [numpy] = (each for each in map(Requirement, lock_lines()) if each.name == "numpy")
-    assert [numpy.marker.evaluate({"python_version": each}) for each in ("3.14", "3.15")] == [True, False]
-
-
 def test_lock_pins_every_dependency_within_its_range() -> None:
     pins = locked()
     for requirement in required("dev"):
@@ -60,17 +53,17 @@ def test_lock_pins_every_dependency_within_its_range() -> None:
 @pytest.mark.parametrize(
     ("python", "implementation", "system", "machine", "has_wheel"),
     [
-        ("3.11", "cpython", "linux", "x86_64", True),
+        ("3.14", "cpython", "linux", "x86_64", True),
         ("3.14", "cpython", "linux", "aarch64", True),
-        ("3.13", "cpython", "darwin", "x86_64", True),
+        ("3.14", "cpython", "darwin", "x86_64", True),
         ("3.14", "cpython", "darwin", "arm64", True),
-        ("3.12", "cpython", "win32", "AMD64", True),
+        ("3.14", "cpython", "win32", "AMD64", True),
         ("3.15", "cpython", "linux", "x86_64", False),
         ("3.16", "cpython", "darwin", "arm64", False),
-        ("3.13", "cpython", "win32", "ARM64", False),
-        ("3.13", "cpython", "linux", "armv7l", False),
-        ("3.11", "cpython", "freebsd14", "amd64", False),
-        ("3.12", "graalpy", "linux", "x86_64", False),
+        ("3.14", "cpython", "win32", "ARM64", False),
+        ("3.14", "cpython", "linux", "armv7l", False),
+        ("3.14", "cpython", "freebsd14", "amd64", False),
+        ("3.14", "graalpy", "linux", "x86_64", False),
     ],
 )
 def test_rocksdict_is_required_where_it_has_a_wheel(
@@ -87,11 +80,11 @@ def test_rocksdict_is_required_where_it_has_a_wheel(
     ("installed", "named", "chosen"),
     [
         ({"python3": 15, "python3.14": 14, "python3.11": 11}, "", "python3.14"),
-        ({"python3": 12, "python3.14": 14}, "", "python3"),
+        ({"python3": 14, "python3.14": 14}, "", "python3"),
         ({"python3": 15}, "", "python3"),
         ({"python3": 9, "python3.15": 15}, "", "python3.15"),
-        ({"python3": 13, "python3.15": 15}, "python3.15", "python3.15"),
-        ({"python3": 9}, "", "false"),
+        ({"python3": 14, "python3.15": 15}, "python3.15", "python3.15"),
+        ({"python3": 13}, "", "false"),
     ],
 )
 def test_a_python_with_all_wheels_is_preferred(tmp_path: Path, installed, named, chosen) -> None:
@@ -299,11 +292,3 @@ def test_the_lock_for_javascript_has_the_examples_libraries_and_no_address() -> 
     for kind in "dependencies", "devDependencies":
         assert example[kind].items() <= json.loads(text)["packages"][""][kind].items()
     assert '"resolved"' not in text
-
-
-def test_each_locked_package_accepts_the_python_of_debian_12() -> None:
-    pins = locked()
-    for package in importlib.metadata.distributions():
-        metadata = package.metadata
-        if pins.get(canonicalize_name(metadata["Name"])) == metadata["Version"]:
-            assert "3.11.2" in SpecifierSet(metadata.get("Requires-Python", "")), metadata["Name"]

@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 SOURCES = [ROOT / folder for folder in ("actors", "client", "runtime", "tools")]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 DEPENDENCIES = [Requirement(each) for each in PROJECT["dependencies"]]
-OF_THE_USER = ["pytest==7.0.0", "boto3==1.28.0", "moto[dynamodb]==4.2.14"]
+OF_THE_USER = ["pytest==7.4.4", "boto3==1.28.0", "moto[dynamodb]==4.2.14"]
 SECONDS_MAX = 600
 
 TESTS = """
@@ -121,7 +121,6 @@ def test_versions_that_projects_often_pin_are_allowed(name, version):
 
 
 @pytest.mark.soak
-@pytest.mark.skipif(sys.version_info >= (3, 13), reason="the oldest versions have no wheels for this Python")
 @pytest.mark.network
 def test_the_plugin_the_server_and_the_commands_run_with_the_lowest_versions(tmp_path):
     venv.create(tmp_path / "venv")

@@ -88,8 +88,8 @@ def test_the_dependencies_resolve_everywhere_and_one_without_wheels_does_not(tmp
     runpy.run_path(str(ROOT / "tools/release"))["check_platforms"](tmp_path)
     find_problems = runpy.run_path(str(ROOT / "tools/wheels.py"))["find_problems"]
     platforms = ["x86_64-pc-windows-msvc", "aarch64-pc-windows-msvc"]
-    [problem] = find_problems(tmp_path / "bin/uv", ["rocksdict==0.3.29"], ["3.13"], platforms)
-    assert problem.startswith("Python 3.13 on aarch64-pc-windows-msvc: ")
+    [problem] = find_problems(tmp_path / "bin/uv", ["rocksdict==0.3.29"], ["3.14"], platforms)
+    assert problem.startswith("Python 3.14 on aarch64-pc-windows-msvc: ")
 
 
 def test_the_installation_page_names_each_package_that_lacks_a_wheel() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from testing.fresh_project import pytest_run, python_run, write
+from testing.fresh_project import pytest_run, write
 
 pytestmark = pytest.mark.slow
 
@@ -27,11 +27,6 @@ def test_the_error_of_a_template_reaches_the_fixture_that_it_fails(tmp_path):
     write(tmp_path, {"stack.json": '{"Resources": ', "test_a.py": SEEDED_BY_A_SCRIPT})
     printed = pytest_run(tmp_path, "-odynamodb_tables=stack.json", "-rN")
     assert ["stack.json" in each for each in printed.split("ERROR at setup")[1:]] == [True, True], printed
-
-
-def test_the_advice_for_an_old_pytest_also_turns_off_anyio(tmp_path):
-    printed = python_run(tmp_path, "-c", "import pytest; del pytest.StashKey; import trinamo.testing.plugin")
-    assert printed.strip().endswith("add -p no:trinamo -p no:anyio")
 
 
 ANYIO_TESTS = """

@@ -3,7 +3,7 @@ description: Installs Python, and restores the .venv of tools/test from the cach
 inputs:
   python:
     description: The version of Python.
-    required: true
+    default: "3.14"
 runs:
   using: composite
   steps:

@@ -1,5 +1,5 @@
 name: toolchains
-description: Installs Go, and restores the packages that the slow tests download. The runner has Node.js, Java and Chromium.
+description: Installs Go, Node.js and Java, and restores the packages that the slow tests download. The runner has Maven and Chromium.
 inputs:
   shard:
     description: The part of the slow tests, such as 2/4. Each part downloads different packages.
@@ -9,6 +9,10 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with: {go-version-file: docs/examples/go/go.mod, cache: false}
+    - uses: actions/setup-node@v5
+      with: {node-version: "26"}
+    - uses: actions/setup-java@v5
+      with: {distribution: temurin, java-version: "25"}
     - uses: actions/cache@v5
       with:
         path: |

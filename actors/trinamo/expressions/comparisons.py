@@ -111,7 +111,7 @@ class RememberedComparisons(DirectComparisons):
 def _is_part(part: Any, whole: Any) -> bool:
     """Whether a text or binary contains another one.
 
-    CPython 3.11 searches for a part that is nearly as long as the whole in quadratic time. If some characters
+    CPython searches for a part that is nearly as long as the whole in quadratic time. If some characters
     are appended to the whole, it uses its linear algorithm.
     """
     spare = len(whole) - len(part)

@@ -1,7 +1,6 @@
 """Gzip and Zstandard, by the names of `InputCompressionType`."""
 
 import gzip
-import sys
 import zlib
 from collections.abc import Callable, Iterator
 from typing import IO, Any, Final, cast
@@ -78,10 +77,7 @@ def _zstd_pieces(zstd: Any, file: IO[bytes]) -> Iterator[bytes]:
 
 def _zstd() -> Any:
     try:
-        if sys.version_info >= (3, 14):
-            from compression import zstd
-        else:
-            from backports import zstd
+        from compression import zstd
     except ImportError:
-        raise MissingExtra("Zstandard", "zstd") from None
+        raise MissingExtra("Zstandard needs a Python that was built with libzstd") from None
     return zstd

@@ -15,6 +15,3 @@ class InvalidFile(FileError):
 
 class MissingExtra(InvalidFile):
     """A file needs a library that is not installed."""
-
-    def __init__(self, what: str, extra: str) -> None:
-        super().__init__(f"{what} needs an extra: pip install 'trinamo[{extra}]'")

@@ -27,7 +27,7 @@ def read_structs(
         from amazon.ion import simpleion
         from amazon.ion.exceptions import IonException
     except ImportError:
-        raise MissingExtra(f"{name} is Ion, which", "ion") from None
+        raise MissingExtra(f"{name} is Ion, which needs an extra: pip install 'trinamo[ion]'") from None
 
     head, file = peek(file)
     if head.startswith(BINARY_ION):

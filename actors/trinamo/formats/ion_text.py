@@ -7,7 +7,6 @@ from typing import Final
 from trinamo.formats.ion_limits import BadIon, Expansion, check_number
 from trinamo.formats.streams import LINE_SIZE_MAX
 
-# The repeated groups are atomic. Before Python 3.11.5, a possessive repeat kept the position of a group that failed.
 _TOKEN: Final = re.compile(
     r"""
       (?P<quoted> "(?>[^"\\]++|\\.)*+" | '''(?>[^'\\]++|\\.|'(?!''))*+''' | '(?!'')(?>[^'\\]++|\\.)*+' )

@@ -85,8 +85,7 @@ def _parse_large(body: bytes) -> Any:
         if _SURROGATE.search(body):  # `json` accepts half a pair, which has no encoding
             return orjson.loads(body)
         tree = _DECODER.decode(body.decode())
-        # Before Python 3.12, the recursion limit stops the decoder.
-        if sys.version_info >= (3, 12) and is_deeper(tree, _DEPTH_MAX):
+        if is_deeper(tree, _DEPTH_MAX):
             raise ValueError("arrays and objects are nested too deeply")
         return tree
     except (ValueError, RecursionError) as error:

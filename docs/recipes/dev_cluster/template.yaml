@@ -11,7 +11,7 @@ Resources:
   Audit:
     Type: AWS::Serverless::Function
     Properties:
-      Runtime: python3.13
+      Runtime: python3.14
       Handler: audit.handler
       Events:
         Changes:

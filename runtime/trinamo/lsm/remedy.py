@@ -20,7 +20,7 @@ def how_to_get_rocksdb() -> str:
         return "It has no wheel for this platform: use Linux, macOS or Windows on x86-64"
     if sys.version_info[:2] > NEWEST_PYTHON or sys.implementation.name != "cpython":
         major, minor = NEWEST_PYTHON
-        versions = f"cpython>=3.11,<{major}.{minor + 1}"  # uv downloads one only if none is installed
+        versions = f"cpython>=3.14,<{major}.{minor + 1}"  # uv downloads one only if none is installed
         command = command_line(["uvx", "--python", versions, "--from", _source(), "trinamo"])
         return f"It has no wheel for this Python: replace `trinamo` with `{command}`"
     return f"Run `{command_line([*_installer(), '--force-reinstall', 'rocksdict'])}`"

@@ -3,6 +3,7 @@
 import gzip
 import json
 import re
+from compression import zstd
 
 import pytest
 import trio
@@ -23,11 +24,6 @@ from dynamodb.support.jobs import (
 )
 from trinamo.formats.records import RECORD_SIZE_MAX, BadRecord, InputFormat, Records
 from trinamo.formats.streams import joined
-
-try:
-    from compression import zstd
-except ImportError:
-    from backports import zstd
 
 IN_USE = "ResourceInUseException"
 ONE = b'{"Item":{"a":{"S":"1"}}}'

@@ -14,14 +14,14 @@ from trinamo.testing.patches.support import OLDEST
 pytestmark = pytest.mark.slow
 
 PINS = [
-    "pytest==7.0.0",
+    "pytest==7.4.4",
     "pluggy==1.2.0",
     "moto==4.2.14",
     "pynamodb==5.5.1",
     "aiobotocore==2.6.0",
     "botocore==1.31.17",
 ]
-NEEDED = ["boto3==1.28.17", "s3transfer==0.6.2", "urllib3==1.26.20", "py==1.11.0"]
+NEEDED = ["boto3==1.28.17", "s3transfer==0.6.2", "urllib3==1.26.20"]
 
 
 def test_the_oldest_supported_versions_are_the_tested_ones():
@@ -31,13 +31,11 @@ def test_the_oldest_supported_versions_are_the_tested_ones():
 @pytest.mark.parametrize("versions", ["newest", pytest.param("oldest", marks=pytest.mark.soak)])
 def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache, versions):
     if versions == "oldest":
-        if sys.version_info >= (3, 12):
-            pytest.skip("pytest 7.0 does not support this Python")
         monkeypatch.setenv("PYTHONPATH", str(installed(cache, "oldest", PINS + NEEDED)))
     write(tmp_path, FILES)
     without_plugins = "-pno:trio", "-pno:anyio", "-pno:xdist"
     depot = run(tmp_path, "--trinamo", "--dynamodb-chaos-only=race", "-W", "ignore", "-v", *without_plugins)
-    assert ("pytest-7.0.0" in depot.output) == (versions == "oldest")
+    assert ("pytest-7.4.4" in depot.output) == (versions == "oldest")
     marked = {line for line in FILES["depot.py"].splitlines() if line.endswith("# race")}
     assert {each.code for each in depot.findings if each.confirmed} == marked, depot.output
     assert "LookupError: its own failure" in depot.output
@@ -222,7 +220,6 @@ def test_a():
 
 
 @pytest.mark.soak  # other tests of this file run today's clients
-@pytest.mark.skipif(sys.version_info >= (3, 12), reason="pytest 7.0 does not support this Python")
 def test_the_oldest_clients_need_no_credentials(tmp_path, monkeypatch, cache):
     monkeypatch.setenv("PYTHONPATH", str(installed(cache, "oldest", PINS + NEEDED)))
     write(tmp_path, {"test_a.py": WITHOUT_KEYS})

@@ -1,7 +1,6 @@
 """If a fixture keeps chaos from examining the tests, the summary has a remedy that works."""
 
 import re
-import sys
 
 import pytest
 
@@ -65,10 +64,8 @@ def test_comments_at_the_named_lines_of_a_fixture_let_chaos_find_the_race(tmp_pa
     assert "the fixture at" not in output
 
 
-def test_a_server_that_never_stops_is_examined_or_its_fixture_is_named(tmp_path):
+def test_a_server_that_never_stops_is_examined(tmp_path):
     write(tmp_path, {"app.py": APP, "conftest.py": CONFTEST, "test_app.py": SERVER_TEST})
     # coverage.py has its own trace function in the server's thread.
     output = python_run(tmp_path, "-m", "coverage", "run", "--include=*app.py", "-m", "pytest", *FLAGS)
-    is_examined = ": confirmed:" in output
-    is_named = "stop it at the end of the fixture `web_server`" in output
-    assert (is_examined, is_named) == (sys.version_info >= (3, 12), sys.version_info < (3, 12)), output
+    assert ": confirmed:" in output, output

@@ -4,7 +4,6 @@ import copy
 import json
 import pickle
 import re
-import sys
 
 import pytest
 
@@ -193,8 +192,6 @@ LIBRARIES = {"aiomoto": test_aiomoto.PINS, "oldest": test_adapter.PINS + test_ad
 def test_a_cursor_is_dropped_for_certain_only_if_the_code_has_not_taken_it(
     tmp_path, monkeypatch, cache, libraries
 ):
-    if libraries == "oldest" and sys.version_info >= (3, 12):
-        pytest.skip("pytest 7.0 does not support this Python")
     monkeypatch.setenv("PYTHONPATH", str(installed(cache, libraries, LIBRARIES[libraries])))
     app = APP + WITH_AIOBOTO3 * (libraries == "aiomoto")
     write(tmp_path, {"app.py": app, "test_seeds.py": SUITE})

@@ -190,7 +190,7 @@ class JsonStream:
         return self._text.rfind("\n", 0, at) + 1 or self._line_start
 
     def _syntax_error(self, cause: str, at: int) -> InvalidFile:
-        if cause.startswith("Illegal trailing comma"):  # since Python 3.13, which points at the comma
+        if cause.startswith("Illegal trailing comma"):  # the error points at the comma
             at = len(self._text) - len(self._text[at + 1 :].lstrip())
         found = self._text[at : at + 1]
         if found in ("]", "}") and self._text[:at].rstrip().endswith(","):

@@ -16,11 +16,11 @@ import { findProgram, findPrograms, readIfPresent } from "./processes.js";
 const SOURCE = join(__dirname, "../python");
 const PROGRAMS = process.platform === "win32" ? "Scripts" : "bin";
 const SUFFIX = process.platform === "win32" ? ".exe" : "";
-const PYTHONS = ["python3", "python", ...Array.from({ length: 10 }, (_, index) => `python3.${11 + index}`)];
-const ALL_WHEELS = ">=3.11,<3.15"; // as for rocksdict in pyproject.toml
-const PYTHONS_WITH_ALL_WHEELS = ["python3.11", "python3.12", "python3.13", "python3.14"];
-const IS_USABLE = "import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))";
-const HAS_ALL_WHEELS = "import sys, venv, ensurepip; sys.exit(not (3, 11) <= sys.version_info < (3, 15))";
+const PYTHONS = ["python3", "python", ...Array.from({ length: 10 }, (_, index) => `python3.${14 + index}`)];
+const ALL_WHEELS = ">=3.14,<3.15"; // as for rocksdict in pyproject.toml
+const PYTHONS_WITH_ALL_WHEELS = ["python3.14"];
+const IS_USABLE = "import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 14))";
+const HAS_ALL_WHEELS = "import sys, venv, ensurepip; sys.exit(sys.version_info[:2] != (3, 14))";
 const UNUSED_MAX_MS = 30 * 86_400_000;
 const STEP_MAX_MS = 900_000;
 const OUTPUT_MAX = 2_000;
@@ -116,7 +116,7 @@ function findInstaller(): (folder: string, source: string) => boolean {
     };
   }
   const python = preferred ?? findPython(PYTHONS, IS_USABLE);
-  if (!python) throw new Error("the server needs uv, or Python 3.11 or newer with its module venv; install either");
+  if (!python) throw new Error("the server needs uv, or Python 3.14 or newer with its module venv; install either");
   return (folder, source) => {
     run(python, "-I", "-m", "venv", folder);
     run(programOf(folder, "python"), "-I", "-m", "pip", "install", "--no-compile", "--quiet", copySource(source));
@@ -131,7 +131,7 @@ function createWithUv(uv: string, folder: string, preferred: string | undefined)
     return true;
   } catch (error) {
     if (preferred) throw error;
-    run(uv, "venv", "--no-project", "--python", ">=3.11", folder); // uv has no such Python, and could not download one
+    run(uv, "venv", "--no-project", "--python", ">=3.14", folder); // uv has no such Python, and could not download one
     return false;
   }
 }

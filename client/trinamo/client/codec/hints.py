@@ -1,5 +1,6 @@
 """Evaluates annotations, and replaces their type variables."""
 
+import annotationlib
 import builtins
 import dataclasses
 import inspect
@@ -75,11 +76,7 @@ def _bindings(hint: Any) -> Iterator[tuple[type, dict[Any, Any]]]:
 
 
 def _annotations(owner: type) -> Mapping[str, Any]:
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        return annotationlib.get_annotations(owner, format=annotationlib.Format.FORWARDREF)
-    return inspect.get_annotations(owner)
+    return annotationlib.get_annotations(owner, format=annotationlib.Format.FORWARDREF)
 
 
 def _evaluate(annotation: Any, owner: type, cls: type) -> Any:
@@ -87,7 +84,7 @@ def _evaluate(annotation: Any, owner: type, cls: type) -> Any:
     if isinstance(annotation, dataclasses.InitVar):
         return annotation
     module = getattr(sys.modules.get(owner.__module__), "__dict__", {})
-    own = {each.__name__: each for each in (*getattr(owner, "__type_params__", ()), cls, owner)}
+    own = {each.__name__: each for each in (*owner.__type_params__, cls, owner)}
     holder = type("Holder", (), {"__annotations__": {"it": annotation}})
     nested = {name: each for name, each in vars(owner).items() if not inspect.isdatadescriptor(each)}
     names = {**nested, **vars(builtins), **module, **own}  # a field may have the name of its type

@@ -73,7 +73,7 @@ def _uses(function: Any, position: int) -> tuple[frozenset[str], frozenset[str]]
         if "LOAD_FAST" not in instruction.opname:
             continue
         *earlier, last = instruction.argval if isinstance(instruction.argval, tuple) else [instruction.argval]
-        if argument in earlier:  # since Python 3.13, one instruction may load two variables
+        if argument in earlier:  # one instruction may load two variables
             return None
         if last != argument or following.opname == "RETURN_VALUE":
             continue

@@ -152,10 +152,6 @@ class Coverage:
         """Note a side effect of the fixture at `line`. The prefix of its key tells it from the effects of calls."""
         self.effects.setdefault(_FIXTURE + line, effect)
 
-    def explain_unreached(self, sites: Iterable[Site], reason: Reason | str) -> None:
-        """Give a more exact reason to those of the sites that are still unreached."""
-        self.skip([each for each in sites if self.skipped.get(name_of(each)) == Reason.UNREACHED], reason)
-
     @property
     def was_held_back(self) -> bool:
         """Whether safety, the budget or a test's wrapper has left work undone. Such a run does not fail for examining nothing."""

@@ -109,7 +109,7 @@ def _thread(caller: str, steps: tuple[Step, ...], fallback: Location) -> Tree:
 
 
 def _uri(path: PurePath) -> str:
-    """Return the URI of an absolute path of any system. Python 3.14 deprecates `PurePath.as_uri`."""
+    """Return the URI of an absolute path of any system. `PurePath.as_uri` is deprecated."""
     drive, text = path.drive, path.as_posix()
     if drive.endswith(":"):
         return f"file:///{drive}{quote(text.removeprefix(drive), errors='surrogateescape')}"

@@ -17,7 +17,6 @@ from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.testing.callers.senders import Calls
-from trinamo.testing.chaos_adapter.calls.older_threads import watch_thread_starts
 from trinamo.testing.chaos_adapter.calls.patches import watch_patches
 from trinamo.testing.chaos_adapter.calls.remainders import watch_remainders
 from trinamo.testing.chaos_adapter.calls.visits import Visits
@@ -78,7 +77,6 @@ class ChaosHooks:
         watch_remainders()
         watch_mocks()
         watch_patches()
-        watch_thread_starts()
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         """Reject invalid markers before any test runs."""

@@ -1,6 +1,6 @@
 """Shows each new `AssertionError` to a listener, so that a failed assertion is noticed even if the code catches it.
 
-Python 3.11 has no `sys.monitoring`, and a tracer would displace coverage and debuggers. So the type gets another `__init__`.
+A tracer would displace coverage and debuggers, and `sys.monitoring` would report every exception. So the type gets another `__init__`.
 That alone has no effect on a type in C, because CPython calls the function in the type's `tp_init` slot. So the slot also gets
 the function that a class in Python has there, which looks up `__init__`.
 """
@@ -53,7 +53,7 @@ def assertions_to(listen: Listener) -> Iterator[None]:
     assert before[0] == _init_of(AssertionError), "types have another layout in this version of Python"
     with Patches(install).applied():
         try:
-            # From Python 3.14 on, the vectorcall of an exception would skip `tp_init`.
+            # The vectorcall of an exception would skip `tp_init`.
             slots[_INIT], slots[_VECTORCALL] = _init_of(_WithInit), None
             yield
         finally:

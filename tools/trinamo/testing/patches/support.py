@@ -20,7 +20,7 @@ from trinamo.testing.patches.lookup import installed_version, library_of, missin
 from trinamo.testing.patches.private_names import OPTIONAL_MODULES, REPORTED, Use
 
 OLDEST: Final = {
-    "pytest": (7, 0),
+    "pytest": (7, 4),
     "pluggy": (1, 2),
     "botocore": (1, 31),
     "aiobotocore": (2, 6),

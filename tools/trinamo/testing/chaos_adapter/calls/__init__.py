@@ -22,7 +22,6 @@ is left: a cursor, or unprocessed items. The *ending* of a call is whether it re
     invocations                 step 4
     arguments, patches          the arguments of an invocation as JSON, and the patches under which it was made
     web_requests, web_bodies    the HTTP request of a view, which each repeat must be able to read
-    older_threads               explains a call that cannot be caught, because its thread began before the second pass
     outcomes, remainders        what a repeat has returned or raised, and which remainders it has read
     endings                     withdraws findings if the test's own call ends unlike its repeats
 

@@ -33,8 +33,6 @@ _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASY
 
 _IDEMPOTENCY: Final = "aws_lambda_powertools.utilities.idempotency"
 
-CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
-
 LAZY_ARGUMENT: Final = "a repeat would use up an iterator that the call gets; pass a list"
 """This text and the next tell the user why the sites of a call are not examined."""
 ASGI_ENTRY: Final = "an ASGI middleware or application does work outside a view, and cannot be repeated; call the view directly in a test"
@@ -169,7 +167,7 @@ class Tracer:
 
     def add_older_threads(self) -> None:
         """Within `in_new_threads`, also trace the running threads. They lose their debugger, so do it only if needed."""
-        if sys.version_info >= (3, 12) and not self._has_older_threads:
+        if not self._has_older_threads:
             # `settrace_all_threads` also sets the function of this thread, and the one for new threads. Both are put back below.
             self._has_older_threads, own = True, sys.gettrace()
             _untrace_other_threads()

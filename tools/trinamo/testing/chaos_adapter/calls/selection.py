@@ -51,12 +51,9 @@ class Candidate:
     _demand: Demand | None = None
 
     @property
-    def older_thread(self) -> threading.Thread | None:
-        """Its thread, if that still runs beside pytest's own, and so may make the call again."""
-        thread = self.thread
-        return (
-            thread if thread is not threading.current_thread() and thread in threading.enumerate() else None
-        )
+    def has_older_thread(self) -> bool:
+        """Whether its thread still runs beside pytest's own, and so may make the call again."""
+        return self.thread is not threading.current_thread() and self.thread in threading.enumerate()
 
     @property
     def sites(self) -> set[Site]:

@@ -65,7 +65,7 @@ class _Handler:
     """Is registered in place of `function`. At exit it does nothing if it has run early."""
 
     function: Callable[..., Any]
-    call: Any  # a `functools.partial`, which mypy takes for a descriptor from Python 3.14 on
+    call: Any  # a `functools.partial`, which mypy takes for a descriptor
     is_early: bool
     """Whether it is to run before the first repeat."""
     sender: ContactMaker

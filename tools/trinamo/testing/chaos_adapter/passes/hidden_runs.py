@@ -22,8 +22,7 @@ from trinamo.server.repeats import reruns
 from trinamo.server.repeats.journal import Journal
 from trinamo.server.repeats.mocked.suite import MockedSuite
 from trinamo.server.repeats.traces import Target, Trace
-from trinamo.testing.chaos_adapter.calls.invocations import CAN_TRACE_OLDER_THREADS, Tracer
-from trinamo.testing.chaos_adapter.calls.older_threads import why_untraced
+from trinamo.testing.chaos_adapter.calls.invocations import Tracer
 from trinamo.testing.chaos_adapter.calls.visits import Name
 from trinamo.testing.chaos_adapter.calls.web_bodies import bodies_before_views
 from trinamo.testing.chaos_adapter.isolation.django_state import spare_test_clients
@@ -186,14 +185,8 @@ class HiddenRuns:
 
         A server that its fixture has not stopped keeps its port, and so responds in the second pass too.
         """
-        for call in test.choice.calls.values():
-            thread = call.older_thread
-            if thread is None:
-                continue
-            if CAN_TRACE_OLDER_THREADS:
-                self._tracer.add_older_threads()
-            else:
-                self._suite.coverage.explain_unreached(call.sites, why_untraced(thread))
+        if any(call.has_older_thread for call in test.choice.calls.values()):
+            self._tracer.add_older_threads()
 
     def _list_effects(self, test: WatchedTest, watch: Watch) -> None:
         """List the side effects that were stopped in a hidden run. Note if the test has had others once more."""
