@@ -21,7 +21,7 @@ import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 import cbor2
@@ -128,9 +128,6 @@ SCALARS: Final = (
 )
 
 
-T = TypeVar("T")
-
-
 class Failed(Exception):
     """A case did what no input may cause."""
 
@@ -140,7 +137,7 @@ def below(rng: random.Random, end: int) -> int:
     return int(rng.random() * end)
 
 
-def choice(rng: random.Random, options: Sequence[T]) -> T:
+def choice[T](rng: random.Random, options: Sequence[T]) -> T:
     return options[int(rng.random() * len(options))]
 
 

@@ -1,5 +1,6 @@
 """What a copy drops or undoes is reported: the writes of other programs to the target, and auto scaling."""
 
+import contextlib
 import json
 import signal
 import subprocess
@@ -179,10 +180,8 @@ async def test_an_own_write_without_a_response_is_not_taken_for_another_programs
     await runs.run()
     await line.put("orders", "a")
     line.after = fail
-    try:
+    with contextlib.suppress(RuntimeError):
         await runs.run()
-    except* RuntimeError:
-        pass
     assert line.after is not fail
     await line.put("orders", "a", version={"N": "2"})
     assert await runs.run() == 0
@@ -208,10 +207,8 @@ async def test_an_own_write_may_arrive_after_later_ones_until_its_signature_expi
     await copy_version(0)
     await line.put("orders", "a", version={"N": "1"})
     line.after = fail
-    try:
+    with contextlib.suppress(RuntimeError):
         await runs.run()
-    except* RuntimeError:
-        pass
     await copy_version(2)
     later = line.client.environment.wall() + late_s
     monkeypatch.setattr(type(line.client.environment), "wall", lambda _: later)

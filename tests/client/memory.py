@@ -14,7 +14,7 @@ class MemoryStream:
     async def receive(self, max_bytes: int = 65_536) -> bytes:
         try:
             data = bytes(await self.stream.receive_some(max_bytes))
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             raise anyio.BrokenResourceError from None
         if not data:
             raise anyio.EndOfStream
@@ -23,7 +23,7 @@ class MemoryStream:
     async def send(self, item: bytes) -> None:
         try:
             await self.stream.send_all(item)
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             raise anyio.BrokenResourceError from None
 
     async def aclose(self) -> None:

@@ -173,7 +173,7 @@ def with_botocore(server, loader):
             client.list_tables()
     except botocore.exceptions.ClientError as error:
         return error.response["Error"]["Code"]
-    except (botocore.exceptions.NoCredentialsError, botocore.exceptions.MetadataRetrievalError):
+    except botocore.exceptions.NoCredentialsError, botocore.exceptions.MetadataRetrievalError:
         return NONE
     return last_request(server)
 

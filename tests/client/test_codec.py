@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import InitVar, dataclass, field
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal, localcontext
-from typing import Annotated, Any, Generic, Literal, NewType, NotRequired, TypedDict, TypeVar
+from typing import Annotated, Any, Generic, Literal, NewType, NotRequired, TypeAliasType, TypedDict, TypeVar
 from uuid import UUID
 
 import attrs
@@ -17,7 +17,6 @@ import pydantic
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from typing_extensions import TypeAliasType
 
 from client.rendered import item_of
 from trinamo.client import CannotLoad, Converter, EpochSeconds, NotAnAttribute, NotStored, OmitNone, mapping

@@ -164,7 +164,7 @@ def check_round_trip(style, parts):
     codec = Codec(converters={cls: each for part in parts for cls, each in part.converters("table").items()})
     try:
         item = ItemRequests("t", codec=codec).for_put(obj).request["Item"]
-    except (NotAnAttribute, CannotLoad):
+    except NotAnAttribute, CannotLoad:
         assert any(part.may_be_rejected(style) for part in parts), parts
         return
     found = codec.loader(type(obj))(item)

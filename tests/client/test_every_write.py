@@ -121,7 +121,7 @@ async def outcome(table, write, obj):
     before = await table.get(KEY)
     try:
         await write()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         assert await table.get(KEY) == before
         return None
     assert await table.scan(filter=Attr("it") == obj.it, into=cls).all() == [obj]

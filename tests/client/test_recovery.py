@@ -258,7 +258,7 @@ def botocore_outcome(operation, loader):
         getattr(client, operation)(TableName="rooms", **{"Item" if operation == "put_item" else "Key": KEY})
     except botocore.exceptions.ClientError as error:
         return error.response["Error"]["Code"]
-    except (botocore.exceptions.NoCredentialsError, botocore.exceptions.CredentialRetrievalError):
+    except botocore.exceptions.NoCredentialsError, botocore.exceptions.CredentialRetrievalError:
         return "NoCredentials"
     return "ok"
 

@@ -93,7 +93,7 @@ def _assigned(kind: type) -> Iterator[tuple[str, Any]]:
     """Yield the attributes that `__init__` sets, with their class if the line names it."""
     try:
         source = inspect.getsource(vars(kind)["__init__"])
-    except (KeyError, OSError, TypeError):
+    except KeyError, OSError, TypeError:
         return
     for name, made in re.findall(r"^ +self\.(\w+)(?::.+?)? = (\w*)", source, re.MULTILINE):
         value = vars(sys.modules[kind.__module__]).get(made)

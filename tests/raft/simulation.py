@@ -492,7 +492,7 @@ class Simulation:
         new = Membership(tuple(sorted(voters)), tuple(sorted(learners)))
         try:
             leader.core.propose_membership(new)
-        except (ProposalDropped, NotLeader):
+        except ProposalDropped, NotLeader:
             return
         self._touch(leader)
 

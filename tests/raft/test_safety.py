@@ -165,7 +165,7 @@ def fails(run: Chaos | Simulation) -> bool:
             run.run(STEPS)
         else:
             run.run(SECONDS)
-    except (AssertionError, EntriesLost):
+    except AssertionError, EntriesLost:
         return True
     return False
 

@@ -31,7 +31,7 @@ class Consumer:
         while not stop.is_set():
             try:
                 self.live()
-            except (BotoCoreError, ClientError):
+            except BotoCoreError, ClientError:
                 time.sleep(PAUSE_SECONDS)
             self.deaths += 1
 

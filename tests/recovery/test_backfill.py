@@ -61,7 +61,7 @@ def until_done(write):
     def is_done():
         try:
             write()
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             return False
         return True
 

@@ -57,7 +57,7 @@ class User:
                 ]
                 if int(read) < before:
                     self.stale.append(f"{self.name} read {read} after {before} was acknowledged")
-            except (BotoCoreError, ClientError):
+            except BotoCoreError, ClientError:
                 self.failures += 1
                 time.sleep(PAUSE_SECONDS)
 

@@ -46,7 +46,7 @@ def write(url: str, name: str, stop: threading.Event, acknowledged: dict[str, li
                 ExpressionAttributeValues={":n": {"N": str(number)}},
             )
             acknowledged[key["pk"]["S"]].append(number)
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             time.sleep(PAUSE_SECONDS)
 
 

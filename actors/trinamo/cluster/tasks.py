@@ -1,16 +1,13 @@
 """Work on several partitions or tables at the same time."""
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TypeVar
 
 import trio
 
 from trinamo.base import OperatingError
 
-T = TypeVar("T")
 
-
-async def for_each(items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
+async def for_each[T](items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:
     """Do `work` for all items concurrently. Raises the first operating error after all have ended."""
     items = list(items)
     if len(items) == 1:

@@ -129,7 +129,9 @@ def complete_split(table: TableRecord, split: SplitRecord, origin: PartitionOrig
     return attrs.evolve(_complete_split(table, split, origin), indexes=indexes)
 
 
-def _complete_split(owner: Divided, split: SplitRecord, origin: PartitionOrigin) -> Divided:
+def _complete_split[Divided: (TableRecord, IndexRecord)](
+    owner: Divided, split: SplitRecord, origin: PartitionOrigin
+) -> Divided:
     if split not in owner.splits:
         return owner
     new = attrs.evolve(split.partition, origin=origin)

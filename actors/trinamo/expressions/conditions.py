@@ -9,7 +9,7 @@ which is true unless both sides have equal values. Unlike in SQL, there is no th
 
 from collections.abc import Callable, Mapping, Sequence
 from operator import itemgetter
-from typing import Final, TypeAlias
+from typing import Final
 
 from trinamo.expressions.comparisons import (
     DIRECT_MAX,
@@ -37,8 +37,8 @@ from trinamo.expressions.syntax import Operand as OperandTree
 from trinamo.model.values.binaries import begins_with, binary_size
 from trinamo.model.values.items import AttributeValue, Item, order, type_of
 
-Predicate: TypeAlias = Callable[[Item, Values], bool]
-Names: TypeAlias = Mapping[str, str]
+type Predicate = Callable[[Item, Values], bool]
+type Names = Mapping[str, str]
 
 _ORDERS: Final = {
     "<": frozenset({-1}),

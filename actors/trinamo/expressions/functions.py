@@ -1,8 +1,8 @@
 """The functions of expressions: where each is allowed, and its number of arguments."""
 
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple
 
-Use: TypeAlias = Literal["condition", "operand", "argument"]
+type Use = Literal["condition", "operand", "argument"]
 """Where a call stands. An argument is an operand of another function."""
 
 _CONDITION: Final[frozenset[Use]] = frozenset({"condition"})

@@ -15,7 +15,7 @@ whether the operator allows this type, the bounds of BETWEEN.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 from trinamo.expressions.limits import CANDIDATES_MAX
 from trinamo.expressions.placeholders import Placeholders
@@ -41,7 +41,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.values.items import AttributeValue, order, type_of
 
-Entry: TypeAlias = Mapping[str, Any]
+type Entry = Mapping[str, Any]
 """The members of an attribute's condition."""
 
 _COMPARATORS: Final[Mapping[str, Comparator]] = {

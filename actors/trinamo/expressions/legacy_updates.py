@@ -10,7 +10,7 @@ An entry changes one top-level attribute. Its Action, by default PUT, and its Va
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from trinamo.expressions.placeholders import Placeholders
 from trinamo.expressions.syntax import Action, FunctionCall, Operand, Path, UpdateTree
@@ -19,7 +19,7 @@ from trinamo.model.requests.limits import ATTRIBUTE_NAME_SIZE_MAX
 from trinamo.model.values.items import AttributeValue, type_of
 from trinamo.model.values.validation import EMPTY_NAME, LONG_NAME
 
-Entry: TypeAlias = Mapping[str, Any]
+type Entry = Mapping[str, Any]
 """The members of an attribute's update."""
 
 _SETS: Final = frozenset({"SS", "NS", "BS"})

@@ -4,7 +4,7 @@ A check is a function of the values of a request. The checks of an expression ar
 """
 
 from collections.abc import Callable, Sequence
-from typing import Final, TypeAlias
+from typing import Final
 
 from trinamo.expressions import errors
 from trinamo.expressions.paths import Values
@@ -24,7 +24,7 @@ from trinamo.expressions.syntax import (
 )
 from trinamo.model.values.items import AttributeValue, order, type_of
 
-Check: TypeAlias = Callable[[Values], None]
+type Check = Callable[[Values], None]
 
 _ORDERED: Final = frozenset({"S", "N", "B"})
 _PREFIXES: Final = frozenset({"S", "B"})

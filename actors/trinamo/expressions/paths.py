@@ -13,7 +13,7 @@ A `PathTree` merges paths with a common beginning:
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any
 
 from trinamo.expressions import errors
 from trinamo.expressions.errors import ExpressionError
@@ -21,12 +21,11 @@ from trinamo.expressions.syntax import Path, ResolvedPath, print_resolved
 from trinamo.model.requests.errors import invalid_parameters, validation
 from trinamo.model.values.items import AttributeValue, Item
 
-L = TypeVar("L")
-Values: TypeAlias = Item
-Operand: TypeAlias = Callable[[Item, Values], AttributeValue | None]
+type Values = Item
+type Operand = Callable[[Item, Values], AttributeValue | None]
 
 
-class PathTree(dict[str | int, "PathTree[L] | L"], Generic[L]):
+class PathTree[L](dict[str | int, "PathTree[L] | L"]):
     """The subtree or leaf below each step."""
 
     __slots__ = ()
@@ -76,7 +75,7 @@ def child(value: AttributeValue, step: str | int) -> AttributeValue | None:
 # --- trees of paths
 
 
-def path_tree(leaves: Sequence[tuple[ResolvedPath, L]], *, longer_first: bool) -> PathTree[L]:
+def path_tree[L](leaves: Sequence[tuple[ResolvedPath, L]], *, longer_first: bool) -> PathTree[L]:
     """Return the tree of these paths. Raises `ExpressionError` if two of them overlap or conflict.
 
     The error names two paths in order of writing. For an update, the older wording has the `longer_first`.

@@ -13,7 +13,6 @@ Errors are not cached, nor are plans with very long names. Values are attribute 
 """
 
 from collections.abc import Callable, Mapping
-from typing import Generic, TypeAlias, TypeVar
 
 import attrs
 
@@ -39,13 +38,12 @@ from trinamo.expressions.text_cache import TextCache
 from trinamo.expressions.updates import UpdatePlan
 from trinamo.model.values.items import Item
 
-Names: TypeAlias = Mapping[str, str]
-Compiled = TypeVar("Compiled")
+type Names = Mapping[str, str]
 _NO_ITEM: Item = {}
 
 
 @attrs.frozen
-class Plan(Generic[Compiled]):
+class Plan[Compiled]:
     """The `compiled` form of an expression, and the data for checking a request.
 
     `names` and `values` are the placeholders in the text, `paths` all its document paths. Every node compiles the same
@@ -171,10 +169,7 @@ def parse_update(text: str) -> UpdateTree:
     return _checked(parse_update_text(text))
 
 
-_T = TypeVar("_T", ConditionTree, ProjectionTree, UpdateTree)
-
-
-def _checked(tree: _T) -> _T:
+def _checked[T: (ConditionTree, ProjectionTree, UpdateTree)](tree: T) -> T:
     check_syntax_tree(tree)
     return tree
 
@@ -182,11 +177,13 @@ def _checked(tree: _T) -> _T:
 # --- from tree to plan
 
 
-Pairs: TypeAlias = tuple[tuple[str, str], ...]
-_Key: TypeAlias = tuple[str, Pairs]
+type Pairs = tuple[tuple[str, str], ...]
+type _Key = tuple[str, Pairs]
 
 
-def _cached(make: Callable[[str, Pairs], Plan[Compiled]]) -> Callable[[str, Names | None], Plan[Compiled]]:
+def _cached[Compiled](
+    make: Callable[[str, Pairs], Plan[Compiled]],
+) -> Callable[[str, Names | None], Plan[Compiled]]:
     """Cache the plans that a function returns, except those with very long names."""
     cache = TextCache[_Key, Plan[Compiled]](lambda key: make(*key), _length)
 
@@ -236,10 +233,9 @@ def _projection_core(tree: ProjectionTree, names: Names) -> PathTree[bool]:
     return path_tree(leaves, longer_first=False)
 
 
-_Tree = TypeVar("_Tree", bound=SyntaxTree)
-
-
-def _plan(text: str, tree: _Tree, names: Names, make: Callable[[_Tree, Names], Compiled]) -> Plan[Compiled]:
+def _plan[Tree: SyntaxTree, Compiled](
+    text: str, tree: Tree, names: Names, make: Callable[[Tree, Names], Compiled]
+) -> Plan[Compiled]:
     found = nodes(tree)
     paths = {node: resolve(node, names) for node in found if isinstance(node, Path)}
     check_distinct(found, paths)

@@ -16,7 +16,7 @@ placeholders.
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from trinamo.base import immutable
 from trinamo.expressions import errors
@@ -51,7 +51,7 @@ UPDATE: Final = "UpdateExpression"
 NAMES: Final = "ExpressionAttributeNames"
 VALUES: Final = "ExpressionAttributeValues"
 
-Parameters: TypeAlias = Mapping[str, str | None]
+type Parameters = Mapping[str, str | None]
 
 _SHORT: Final = SIZE_MAX // 4  # characters, of up to 4 bytes each
 _PLACEHOLDER: Final = re.compile(r"[A-Za-z0-9_]+")
@@ -256,7 +256,7 @@ def _check_sizes(texts: Mapping[str, str]) -> None:
             raise errors.too_long(None if parameter == UPDATE else size).api_error(parameter)
 
 
-Plans: TypeAlias = dict[str, Plan[Any]]
+type Plans = dict[str, Plan[Any]]
 _PLANS: Final[Mapping[str, Callable[[str, Names | None], Plan[Any]]]] = {
     CONDITION: condition_plan,
     FILTER: condition_plan,

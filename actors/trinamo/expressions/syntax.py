@@ -9,13 +9,13 @@ Trees do not contain parentheses; printing adds those that precedence requires. 
 Precedence, from high to low: comparison, BETWEEN, IN; NOT; AND; OR. In updates, `+` and `-` cannot be chained.
 """
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from trinamo.base import frozen
 
-Comparator: TypeAlias = Literal["=", "<>", "<", "<=", ">", ">="]
-Section: TypeAlias = Literal["SET", "REMOVE", "ADD", "DELETE"]
-ResolvedPath: TypeAlias = tuple[str | int, ...]  # names resolved, list indexes as int
+type Comparator = Literal["=", "<>", "<", "<=", ">", ">="]
+type Section = Literal["SET", "REMOVE", "ADD", "DELETE"]
+type ResolvedPath = tuple[str | int, ...]  # names resolved, list indexes as int
 
 
 @frozen
@@ -49,7 +49,7 @@ class Sum:
     right: "Operand"
 
 
-Operand: TypeAlias = Path | Value | FunctionCall | Sum
+Operand = Path | Value | FunctionCall | Sum  # no `type` statement, because isinstance gets it
 
 
 @frozen
@@ -87,7 +87,9 @@ class Or:
     terms: "tuple[ConditionTree, ...]"
 
 
-ConditionTree: TypeAlias = Comparison | Between | In | Not | And | Or | FunctionCall
+ConditionTree = (
+    Comparison | Between | In | Not | And | Or | FunctionCall
+)  # no `type` statement, because isinstance gets it
 
 
 @frozen
@@ -111,8 +113,8 @@ class UpdateTree:
     actions: tuple[Action, ...]
 
 
-SyntaxTree: TypeAlias = ConditionTree | ProjectionTree | UpdateTree
-Node: TypeAlias = SyntaxTree | Operand | Action
+type SyntaxTree = ConditionTree | ProjectionTree | UpdateTree
+type Node = SyntaxTree | Operand | Action
 
 
 def children(node: Node) -> "tuple[Node, ...]":

@@ -5,10 +5,7 @@ entries alone, their longest texts would fill hundreds of megabytes.
 """
 
 from collections.abc import Callable, Hashable
-from typing import Final, Generic, TypeVar
-
-T = TypeVar("T")
-K = TypeVar("K", bound=Hashable)
+from typing import Final
 
 # The bytes of one cache: about 1,500 short expressions, or 10 of the longest statements.
 SIZE_MAX: Final = 8 * 1024 * 1024
@@ -17,7 +14,7 @@ _ENTRY_SIZE: Final = 4096  # measured: of the shortest expression
 _CHARACTER_SIZE: Final = 200
 
 
-class TextCache(Generic[K, T]):
+class TextCache[K: Hashable, T]:
     """Keeps the results of `make` that were used most recently. Errors are not kept."""
 
     def __init__(self, make: Callable[[K], T], length: Callable[[K], int]) -> None:

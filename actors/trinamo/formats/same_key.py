@@ -17,7 +17,7 @@ def are_equal(first: Item, second: Item) -> bool:
         return True
     try:
         one, other = (read_attributes(orjson.loads(orjson.dumps(each))) for each in (first, second))
-    except (ApiError, orjson.JSONEncodeError):
+    except ApiError, orjson.JSONEncodeError:
         return False
     return one.error is None and other.error is None and one.tree == other.tree
 

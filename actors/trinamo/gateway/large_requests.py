@@ -20,7 +20,7 @@ import math
 import re
 import sys
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import orjson
 import trio
@@ -29,8 +29,6 @@ from trio.lowlevel import RunVar
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.base.nesting import is_deeper
 from trinamo.world.threads import run_in_thread
-
-T = TypeVar("T")
 
 LARGE_SIZE: Final = 131_072
 """Bytes of a body above which a request is large. A body of this size has up to 13,000 values, which take 10 ms."""
@@ -56,7 +54,7 @@ class TooManyValues(Exception):
     """The body has more values than any request needs."""
 
 
-async def run_in_turn(work: Callable[[], T]) -> T:
+async def run_in_turn[T](work: Callable[[], T]) -> T:
     """Run `work` for a large request in a worker thread, after that of earlier calls."""
     turn = _turn.get()
     if turn is None:

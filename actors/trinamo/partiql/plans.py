@@ -12,7 +12,7 @@ a plan get the table's key attributes, and find the terms of WHERE that specify 
 
 from collections.abc import Sequence
 from functools import cmp_to_key, partial
-from typing import Final, TypeAlias
+from typing import Final
 
 import attrs
 
@@ -265,8 +265,8 @@ class ExistsPlan:
         return key, self.where.expression(tree)
 
 
-WritePlan: TypeAlias = InsertPlan | UpdatePlan | DeletePlan
-Plan: TypeAlias = SelectPlan | WritePlan
+type WritePlan = InsertPlan | UpdatePlan | DeletePlan
+type Plan = SelectPlan | WritePlan
 
 
 def plan(statement: Statement, parameters: Sequence[AttributeValue]) -> Plan:

@@ -12,14 +12,14 @@ Literals are trees of their own, since parameters may be anywhere in them. Numbe
 """
 
 from collections.abc import Mapping
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import attrs
 
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
 from trinamo.partiql.memo import Memo
 
-Image: TypeAlias = Literal["ALL OLD", "MODIFIED OLD", "ALL NEW", "MODIFIED NEW"]
+type Image = Literal["ALL OLD", "MODIFIED OLD", "ALL NEW", "MODIFIED NEW"]
 
 
 @attrs.frozen
@@ -52,7 +52,7 @@ class SetLiteral:
     members: "tuple[ValueLiteral, ...]"
 
 
-ValueLiteral: TypeAlias = Scalar | Parameter | ListLiteral | MapLiteral | SetLiteral
+ValueLiteral = Scalar | Parameter | ListLiteral | MapLiteral | SetLiteral
 
 
 @attrs.frozen
@@ -118,7 +118,7 @@ class Exists:
     select: Select
 
 
-Body: TypeAlias = Select | Insert | Update | Delete | Exists
+type Body = Select | Insert | Update | Delete | Exists
 
 
 @attrs.frozen

@@ -160,7 +160,7 @@ def _read_values(name: str, key: str, given: Any, *, variables: bool) -> tuple[T
     for text in texts:
         try:
             _OPERATORS[name].read(text)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise BadPolicy(f"{name} cannot compare {key} with {text!r}") from None
     return tuple(
         read_text(text, variables=variables and name.startswith(("String", "Arn"))) for text in texts

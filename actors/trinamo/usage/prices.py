@@ -95,7 +95,7 @@ def _members(tree: Any, name: str, kind: type[Prices | ClassPrices]) -> dict[str
 def _price(value: Any, name: str) -> float:
     try:
         price = math.nan if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         price = math.nan
     if not 0 <= price < 1e9:
         raise ValueError(f"{name} must be a number such as 0.125, not {value!r:.60}")

@@ -1,7 +1,7 @@
 """A snapshot: the sums of one meter or of several at one moment. All are numbers by a tuple, so that processes add them alike."""
 
 from collections.abc import Callable, Iterable
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -15,7 +15,6 @@ Spans = dict[tuple[TableAddress, bool], tuple[int, int]]
 """The first and the last second with traffic, by table and by whether the traffic reads its stream."""
 
 PARTS: Final = ("counts", "minutes", "seconds", "heat", "keys")
-T = TypeVar("T")
 
 
 class LoggedRequest(NamedTuple):
@@ -96,7 +95,7 @@ def widen(spans: Spans, key: tuple[TableAddress, bool], first: int, last: int) -
     spans[key] = min(known[0], first), max(known[1], last)
 
 
-def group_units(sums: Sums, group: Callable[[tuple[Any, ...]], T]) -> dict[T, Units]:
+def group_units[T](sums: Sums, group: Callable[[tuple[Any, ...]], T]) -> dict[T, Units]:
     """Return sums whose tuples end with a column as `Units`, added up by a function of the rest of the tuple."""
     grouped: dict[T, list[float]] = {}
     for key, amount in sums.items():

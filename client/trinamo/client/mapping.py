@@ -8,7 +8,7 @@ import contextlib
 import enum
 from collections.abc import Mapping
 from decimal import Decimal
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
@@ -17,8 +17,6 @@ from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribu
 from trinamo.client.codec.scalars import PARSED
 
 __all__ = ["CannotLoad", "dump", "load"]
-
-T = TypeVar("T")
 
 
 class _Keeping(Codec):
@@ -51,7 +49,7 @@ def dump(obj: Any) -> dict[str, Any]:
     return from_item(storing(_DUMPING.item, obj))
 
 
-def load(cls: type[T], mapping: Mapping[str, Any]) -> T:
+def load[T](cls: type[T], mapping: Mapping[str, Any]) -> T:
     """Return the object for a stored mapping. Raises `CannotLoad`."""
     loaded: T = _LOADING.loader(cls)(_LOADING.item(mapping))
     return loaded

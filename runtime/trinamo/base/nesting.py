@@ -17,7 +17,7 @@ class TooDeep(orjson.JSONDecodeError):
         return self.msg
 
 
-def load_json(text: AnyStr, loads: Callable[[AnyStr], Any] = orjson.loads) -> Any:
+def load_json[AnyStr: (bytes, str)](text: AnyStr, loads: Callable[[AnyStr], Any] = orjson.loads) -> Any:
     """Return the tree of a JSON text. Raises `TooDeep`, and the errors of `loads`."""
     try:
         tree = loads(text)

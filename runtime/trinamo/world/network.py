@@ -61,7 +61,7 @@ async def serve_channel(accept: Callable[[Channel], Awaitable[None]], channel: C
     """Run `accept`, then close `channel`. Errors end here: links break and are opened again."""
     try:
         await accept(channel)
-    except (LinkDown, WireError):
+    except LinkDown, WireError:
         pass
     except Exception:  # noqa: BLE001 - a bug ends this channel, not the node
         _log.exception("channel failed")

@@ -117,7 +117,7 @@ class Fuzz:
         packed = answer.headers["content-encoding"] == "gzip"
         try:
             tree = json.loads(gzip.decompress(answer.body) if packed else answer.body)
-        except (ValueError, OSError):
+        except ValueError, OSError:
             return [*found, f"status {answer.status}, and the body is no JSON: {answer.body[:80]!r}"]
         operation = self.operations.get(request.headers.get("X-Amz-Target", ""))
         if answer.status == 200 and operation is not None:

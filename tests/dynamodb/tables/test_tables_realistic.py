@@ -65,7 +65,7 @@ def while_passing(
         table = begin()
         try:
             seen = look(table)
-        except (AssertionError, ClientError, pytest.fail.Exception):
+        except AssertionError, ClientError, pytest.fail.Exception:
             if state(db, table) == passing:
                 raise
             continue  # the status changed too early

@@ -117,7 +117,7 @@ def test_a_retry_after_a_timeout(sim, version):
                         transaction.update("depot", {"name": "shelf"}, Add("crates", -1))
                         transaction.update("depot", {"name": "truck"}, Add("crates", 1))
                     return
-                except (TimeoutError, TransactionCanceled):
+                except TimeoutError, TransactionCanceled:
                     continue
 
     depot.put_item(Item={"name": "truck", "crates": 0})

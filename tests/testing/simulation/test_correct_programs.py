@@ -98,7 +98,7 @@ def test_a_flask_view_that_turns_errors_into_a_status(sim):
             shop.put_item(Item={**key("seat"), "guest": guest}, ConditionExpression=is_free)
         except Rejected:
             return "taken", 409
-        except (BotoCoreError, ClientError):
+        except BotoCoreError, ClientError:
             return "try again", 503
         return guest, 201
 

@@ -37,7 +37,7 @@ OnItems = Callable[[int], None]
 
 async def scan(
     table: Table, pace: Pace, segment: int, segments: int, after: Item | None = None
-) -> AsyncGenerator[tuple[list[Item], Item | None], None]:
+) -> AsyncGenerator[tuple[list[Item], Item | None]]:
     """Yield each page of a segment with the key to continue after, which is None for the last one."""
     request: dict[str, Any] = {"TableName": table.name, "ConsistentRead": True, "Limit": pace.page_items}
     if segments > 1:

@@ -81,7 +81,7 @@ def read_progress(path: Path, between: str) -> Progress:
         return {}
     except OSError as error:
         raise CopyFailed(f"{path}: {error.strerror}") from None
-    except (AttributeError, KeyError, TypeError, ValueError):
+    except AttributeError, KeyError, TypeError, ValueError:
         raise CopyFailed(f"{path} is not the state file of a copy: give another --state") from None
 
 

@@ -1,7 +1,7 @@
 """Waits out failures that outlast the client's own retries, such as the crash of two nodes."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final, TypeVar
+from typing import Final
 
 import trio
 
@@ -14,13 +14,12 @@ from trinamo.client import (
     Unreachable,
 )
 
-T = TypeVar("T")
 Report = Callable[[str], None]
 
 PAUSE_S: Final = 1.0
 
 
-async def keep_trying(action: Callable[[], Awaitable[T]], report: Report) -> T:
+async def keep_trying[T](action: Callable[[], Awaitable[T]], report: Report) -> T:
     """Return the result of `action`. It must be idempotent, because an attempt that failed may have taken effect."""
     has_reported = False
     while True:

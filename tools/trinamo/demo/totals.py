@@ -46,7 +46,7 @@ async def keep_totals(db: Client, report: Report) -> None:
         except CannotLoad as error:
             report(f"skipped the item {stream.skip().key}, which is not a trade: {error}")
             continue
-        except (TrimmedData, ResourceNotFound, ExpiredIterator):  # as after advances of the clock
+        except TrimmedData, ResourceNotFound, ExpiredIterator:  # as after advances of the clock
             stream = await keep_trying(partial(_catch_up, db, report), report)
             report("the handler lost its place in the stream, and has caught up from the table")
             continue

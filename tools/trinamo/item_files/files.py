@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any, Final, TypeVar
+from typing import IO, Any, Final
 
 from trinamo.base.text import wrong_byte
 from trinamo.formats import compression
@@ -19,7 +19,6 @@ from trinamo.formats.streams import peek, pieces_of
 from trinamo.item_files.changes import ReadOptions
 
 Advance = Callable[[int], None]
-T = TypeVar("T")
 
 _SPOOLED_IN_MEMORY: Final = 1 << 20
 BYTE_ORDER_MARK: Final = "\ufeff"
@@ -84,7 +83,7 @@ def not_text(error: UnicodeError, name: str, line: int, form: str, options: Read
 
 
 @contextmanager
-def spooled(values: Iterable[T]) -> Iterator[Iterator[T]]:
+def spooled[T](values: Iterable[T]) -> Iterator[Iterator[T]]:
     """Take all values, and then give them again. Most wait in a temporary file. Raises `FileError`."""
     with tempfile.SpooledTemporaryFile(_SPOOLED_IN_MEMORY) as file:
         count = 0

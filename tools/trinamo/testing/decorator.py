@@ -222,7 +222,7 @@ def _wrapped(function: Any, context: Callable[[], AbstractContextManager[object]
 
 
 @overload
-def mock_dynamodb(target: T, /) -> T: ...
+def mock_dynamodb[T: Callable[..., Any]](target: T, /) -> T: ...
 
 
 @overload
@@ -242,7 +242,7 @@ def mock_dynamodb(
 ) -> MockDynamoDB: ...
 
 
-def mock_dynamodb(
+def mock_dynamodb[T: Callable[..., Any]](
     target: T | None = None,
     /,
     *,

@@ -1,7 +1,6 @@
 """Errors of the cluster, translated into those of the API (docs/design/routing.md)."""
 
 from collections.abc import Awaitable, Iterator
-from typing import TypeVar
 
 from trinamo.base import MemoryFull, OperatingError, StorageFull, WorkIsOver, WrongEpoch
 from trinamo.cluster import CatalogView, Unroutable
@@ -17,10 +16,8 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.tables.specs import BillingMode
 
-T = TypeVar("T")
 
-
-async def translate_errors(work: Awaitable[T]) -> T:
+async def translate_errors[T](work: Awaitable[T]) -> T:
     """Await `work`. Raises `ApiError`."""
     try:
         return await work

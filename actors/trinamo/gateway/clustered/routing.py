@@ -3,15 +3,13 @@
 from bisect import bisect_left, bisect_right
 from collections.abc import Awaitable, Callable, Sequence
 from operator import attrgetter
-from typing import Final, TypeVar
+from typing import Final
 
 from trinamo.base import OperatingError, WrongEpoch
 from trinamo.cluster import CatalogView, PartitionRecord, Routes
 from trinamo.gateway.clustered.errors import api_error
 from trinamo.gateway.database import KeyRange, Table
 from trinamo.model.requests.errors import internal_server_error, resource_not_found
-
-T = TypeVar("T")
 
 _START: Final = attrgetter("start")
 
@@ -26,7 +24,7 @@ def routes_of(table: Table, view: CatalogView) -> Routes:
     raise resource_not_found()
 
 
-async def retry_after_split(work: Callable[[], Awaitable[T]], view: CatalogView | None = None) -> T:
+async def retry_after_split[T](work: Callable[[], Awaitable[T]], view: CatalogView | None = None) -> T:
     """Do `work`, and do it again whenever a partition refuses it because its keys have moved to another partition.
 
     `work` must call `routes_of` each time. That raises an error if the table was deleted, so the repetition ends.

@@ -94,5 +94,5 @@ def ambiguous_time(table: str, moment: float, code: str = "InvalidRestoreTimeExc
 def _shown(moment: float) -> str:
     try:
         return datetime.fromtimestamp(moment, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-    except (OverflowError, ValueError, OSError):  # no date, such as milliseconds that were sent for seconds
+    except OverflowError, ValueError, OSError:  # no date, such as milliseconds that were sent for seconds
         return str(moment)

@@ -7,7 +7,7 @@
 An override is no more than a value that differs from that of other replicas. So a later change anywhere replaces it.
 """
 
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import attrs
 
@@ -34,8 +34,6 @@ _COPIED: Final = (
     "time_to_live",
     "vector_indexes",
 )
-
-Capacity = TypeVar("Capacity", TableSpec, IndexSpec)
 
 
 def with_stream(spec: TableSpec, now: float) -> TableSpec:
@@ -92,7 +90,9 @@ def _with_overrides(spec: TableSpec, action: Request) -> TableSpec:
     )
 
 
-def _with_reads(spec: Capacity, action: Request, mode: BillingMode) -> Capacity:
+def _with_reads[Capacity: (TableSpec, IndexSpec)](
+    spec: Capacity, action: Request, mode: BillingMode
+) -> Capacity:
     units = action.get("ProvisionedThroughputOverride", {}).get("ReadCapacityUnits")
     if mode is BillingMode.PROVISIONED and units is not None and spec.throughput is not None:
         return attrs.evolve(spec, throughput=Throughput(units, spec.throughput.write))
@@ -148,7 +148,9 @@ def _follow_indexes(spec: TableSpec, before: TableSpec, after: TableSpec) -> tup
     return tuple(indexes.values())
 
 
-def _follow_capacity(spec: Capacity, before: Capacity, after: Capacity) -> Capacity:
+def _follow_capacity[Capacity: (TableSpec, IndexSpec)](
+    spec: Capacity, before: Capacity, after: Capacity
+) -> Capacity:
     changed: dict[str, Any] = {}
     for name in ("throughput", "on_demand"):
         own, old, new = (getattr(each, name) or Throughput() for each in (spec, before, after))

@@ -82,7 +82,7 @@ def seconds_in(value: Any) -> float:
     """Return the number in an attribute value from a file, which may have any spelling. Return 0 if there is none."""
     try:
         return float(value.get("N", 0))
-    except (AttributeError, TypeError, ValueError):
+    except AttributeError, TypeError, ValueError:
         return 0
 
 

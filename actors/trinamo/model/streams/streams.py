@@ -161,7 +161,7 @@ def read_iterator(text: str) -> ShardIterator | None:
     arn, version, coded = text.rsplit("|", 2) if text.count("|") > 1 else ("", "", "")
     try:
         packed = b64decode(coded, validate=True)
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return None
     body, checksum = packed[: _ITERATOR.size], packed[_ITERATOR.size :]
     if version != "1" or len(body) != _ITERATOR.size or checksum != _checksum(arn, body):

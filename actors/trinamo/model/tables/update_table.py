@@ -9,7 +9,7 @@ as UPDATING, and `changes_in_progress` what is refused meanwhile.
 """
 
 from collections.abc import Callable, Iterator
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 import attrs
 
@@ -253,10 +253,9 @@ def _with_capacity_and_indexes(
     )
 
 
-_Setting = TypeVar("_Setting", ContributorInsights, AutoScaling)
-
-
-def _of_indexes(settings: tuple[_Setting, ...], indexes: tuple[IndexSpec, ...]) -> tuple[_Setting, ...]:
+def _of_indexes[Setting: (ContributorInsights, AutoScaling)](
+    settings: tuple[Setting, ...], indexes: tuple[IndexSpec, ...]
+) -> tuple[Setting, ...]:
     """Return the settings of a table without those of deleted indexes."""
     names = (None, *(index.name for index in indexes))
     return tuple(each for each in settings if each.index in names)

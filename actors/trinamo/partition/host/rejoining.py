@@ -22,7 +22,7 @@ quorum could elect a leader that lacks a committed entry, or two leaders in one 
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Final, TypeVar
+from typing import Final
 
 import attrs
 import trio
@@ -41,7 +41,6 @@ REJOINING_MEMBERS_MIN: Final = 3
 """A smaller group needs all its voters for every decision, so it could not accept a lost one. It need not: the others took part
 in every decision that the replica lost."""
 
-M = TypeVar("M", bound=Message)
 
 _log = Logger("trinamo.partition")
 
@@ -158,7 +157,7 @@ def answer_rejoin(core: RaftCore, sender: NodeId, request: RejoinRequest) -> Rej
     return None
 
 
-def answer_member(
+def answer_member[M: Message](
     host: RecoveryHost,
     partition: PartitionId,
     sender: NodeId,

@@ -11,7 +11,7 @@ These rows stay in the partition that wrote them when it is split.
 """
 
 from collections.abc import Iterable
-from typing import Final, TypeVar
+from typing import Final
 
 import cbor2
 
@@ -30,8 +30,6 @@ UNDELIVERED: Final = b"undelivered/"
 EXPIRY_FLOOR: Final = b"expiry floor"
 LOST_KEPT: Final = 100
 LOST_ITEM_MAX: Final = 8192  # bytes, so that the lost writes of a partition take less than 2 MB
-
-M = TypeVar("M", bound=Message)
 
 
 @frozen
@@ -54,7 +52,7 @@ def encode_row(message: Message) -> bytes:
     return encoded
 
 
-def decode_row(kind: type[M], data: bytes) -> M:
+def decode_row[M: Message](kind: type[M], data: bytes) -> M:
     message = from_wire(cbor2.loads(data))
     assert isinstance(message, kind)
     return message

@@ -3,7 +3,7 @@
 from abc import abstractmethod
 from collections.abc import Iterable
 from itertools import chain
-from typing import ClassVar, Generic, TypeVar
+from typing import ClassVar
 
 import trio
 
@@ -13,8 +13,6 @@ from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import TableLoop
-
-K = TypeVar("K")
 
 _log = Logger("trinamo.cluster")
 
@@ -38,7 +36,7 @@ class Worker:
         """Called once, when the worker will not run again."""
 
 
-class WorkerSet(TableLoop, Generic[K]):
+class WorkerSet[K](TableLoop):
     """Keeps one worker running for each key that is wanted."""
 
     retry_s: ClassVar[float] = 0.1  # a worker runs again after its work has ended or failed

@@ -4,7 +4,6 @@ So DescribeTable shows it, and it outlasts the node whose rate limiter has seen 
 """
 
 from functools import partial
-from typing import TypeVar
 
 import attrs
 
@@ -14,8 +13,6 @@ from trinamo.model.settings.throughput import warm_units
 from trinamo.model.tables.specs import BillingMode, IndexSpec, TableSpec, TableStatus, Throughput
 from trinamo.supervisor.loop.control_loop import ControlLoop
 from trinamo.throttling.limits import TableLimits
-
-S = TypeVar("S", TableSpec, IndexSpec)
 
 
 class WarmThroughput(ControlLoop):
@@ -49,7 +46,7 @@ class WarmThroughput(ControlLoop):
         return None if new == old else attrs.evolve(routes.record, spec=new)
 
 
-def _with_warm(spec: S, index: str | None, limits: TableLimits) -> S:
+def _with_warm[S: (TableSpec, IndexSpec)](spec: S, index: str | None, limits: TableLimits) -> S:
     if index not in limits.resources:
         return spec
     recorded = warm_units(BillingMode.PAY_PER_REQUEST, Throughput(), spec.warm)

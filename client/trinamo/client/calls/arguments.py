@@ -2,20 +2,16 @@
 
 import functools
 from collections.abc import Callable, Iterable, Mapping
-from typing import ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
-def checked_batch(values: Iterable[T]) -> Iterable[T]:
+def checked_batch[T](values: Iterable[T]) -> Iterable[T]:
     """Reject a single item or key. A dict whose keys are objects is a valid batch."""
     if isinstance(values, Mapping) and type(next(iter(values), None)) is str:
         raise TypeError('a batch takes a list, such as [{"id": "a"}], not one dict')
     return values
 
 
-def taking_only_a_name(table: Callable[P, T]) -> Callable[P, T]:
+def taking_only_a_name[**P, T](table: Callable[P, T]) -> Callable[P, T]:
     """Explain `db.table(name, User)`. Unlike `*args`, a decorator leaves the public signature as it is."""
 
     @functools.wraps(table)

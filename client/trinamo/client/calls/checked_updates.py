@@ -146,7 +146,7 @@ class CheckedUpdate:
             )
         try:
             return self._request_for(item)
-        except (CannotLoad, NotAnAttribute):
+        except CannotLoad, NotAnAttribute:
             if self._holds(item):
                 raise
         return self._failing() if self.inputs else self.request
@@ -163,7 +163,7 @@ class CheckedUpdate:
     def _accepts(self, item: StoredItem | None) -> bool:
         try:
             self._request_for(item)
-        except (CannotLoad, NotAnAttribute):
+        except CannotLoad, NotAnAttribute:
             return False
         return True
 
@@ -175,7 +175,7 @@ class CheckedUpdate:
             return True
         try:
             return compile_condition(str(text), *self._placeholders())(item and dict(item))  # type: ignore[arg-type]  # JSON
-        except (ExpressionError, LookupError):  # the service explains it
+        except ExpressionError, LookupError:  # the service explains it
             return False
 
     def _placeholders(self) -> tuple[Any, Any]:
@@ -195,14 +195,14 @@ class CheckedUpdate:
         try:
             update = compile_update(self.request["UpdateExpression"], *self._placeholders())
             new = update.apply(start if item or filled else None, key)
-        except (ExpressionError, ApiError):  # the service explains it
+        except ExpressionError, ApiError:  # the service explains it
             return self._guarded(self.request, item, self.inputs)
         if new is None:
             return self._guarded(self.request, item, self.inputs)
         self._check_emptied(new)
         try:
             final = with_derived(self.cls, item, new, [action.steps or () for action in self.actions])
-        except (OSError, NotAnAttribute):
+        except OSError, NotAnAttribute:
             raise
         except Exception as error:
             raise CannotLoad(f"{self.cls.shape.name} rejects this update: {error}") from error

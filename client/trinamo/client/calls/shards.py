@@ -152,7 +152,7 @@ def decode_checkpoint(checkpoint: str) -> tuple[str, Shards]:
             _strings(tree.get("passed", {})),
             {str(shard) for shard in tree.get("behind", ())},
         )
-    except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
+    except binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError:
         raise ValueError("that is not a stream checkpoint") from None
 
 

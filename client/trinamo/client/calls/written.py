@@ -1,15 +1,11 @@
 """Reads the item that a write returns. An error here follows a write that has succeeded, and must say so."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from trinamo.client.errors import advise
 
-T = TypeVar("T")
-Item = TypeVar("Item")
 
-
-def load_written(load: Callable[[Item], T], item: Item) -> T:
+def load_written[Item, T](load: Callable[[Item], T], item: Item) -> T:
     """Return `load(item)`."""
     try:
         return load(item)

@@ -233,6 +233,6 @@ def _value_at(shape: Shape, obj: Any, steps: Steps) -> Any:
                 obj = obj[name]
             else:
                 obj = MISSING if field is None else getattr(obj, name)
-        except (LookupError, TypeError, AttributeError):
+        except LookupError, TypeError, AttributeError:
             return MISSING
     return obj

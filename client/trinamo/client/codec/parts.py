@@ -29,7 +29,7 @@ def part_at(stored: AttributeValue, steps: Steps) -> AttributeValue | None:
     try:
         for step in steps:
             stored = stored["M" if "M" in stored else "L"][step]
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return None
     return stored
 

@@ -3,7 +3,7 @@
 import contextvars
 import enum
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 import attrs
 
@@ -13,11 +13,10 @@ if TYPE_CHECKING:  # a program with only dicts never needs shapes
     from trinamo.client.codec.shape import Shape
 
 Steps = tuple[str | int, ...]
-T = TypeVar("T")
 IS_STORING = contextvars.ContextVar("is_storing", default=False)
 
 
-def storing(dump: Callable[[Any], T], value: Any) -> T:
+def storing[T](dump: Callable[[Any], T], value: Any) -> T:
     """Dump a value that a request will store, so that `skipped` checks its converters."""
     token = IS_STORING.set(True)
     try:

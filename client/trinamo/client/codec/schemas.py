@@ -111,7 +111,7 @@ class SchemaRules(Rules):
         try:
             text = self._serializer.to_python(value, mode="json", warnings=False)
             return {"S": text} if isinstance(text, str) and self.normalize(text) == value else None
-        except (TypeError, ValueError, RuntimeError):
+        except TypeError, ValueError, RuntimeError:
             return None
 
     def _layers(self) -> list[Schema]:

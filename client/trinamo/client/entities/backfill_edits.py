@@ -63,7 +63,7 @@ class EntityEditor:
         """Return what a put would write, or None if it would fail."""
         try:
             return read_attributes(self._layout.item(obj)).tree
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return None
 
     def _applied(self, item: Item, changes: Sequence[Any]) -> Item:
@@ -81,7 +81,7 @@ class EntityEditor:
         known = {name: getattr(obj, name) for name in layout.fields}
         try:
             completed = updates.complete(layout, known, changes, upsert=False)
-        except (CannotLoad, NotAnAttribute):
+        except CannotLoad, NotAnAttribute:
             raise
         except ValueError as error:
             raise Refused(str(error)) from None

@@ -1,7 +1,7 @@
 """Compares the item that was read with the item that a put of its object would write, for `verify`. Pure."""
 
 from collections.abc import Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.entities.advice import fitting_annotation, fitting_template
@@ -9,7 +9,6 @@ from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.report import Kind, Mismatch
 from trinamo.client.entities.templates import Template
 
-T = TypeVar("T")
 _ADDED_FIX: Final = (
     "none if the other code accepts the attribute; otherwise use NotStored, or OmitNone with None"
 )
@@ -26,7 +25,7 @@ def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
         stored = item[template.attribute]
         try:
             values = {s.field.name: s.field.load(item[s.field.attribute]) for s in template.slots}
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return None
         if (text := fitting_template(template, values, stored)) is None:
             return None
@@ -34,7 +33,7 @@ def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
     return Mismatch("skipped", template.attribute, fix, key_of(layout, item), from_attribute(stored))
 
 
-def compare(layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
+def compare[T](layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
     """Yield what a put of an item's unchanged object would change or add."""
     key = key_of(layout, item)
     try:
@@ -100,7 +99,7 @@ def key_of(layout: Layout[Any], item: StoredItem) -> dict[str, Any]:
     return from_item({each.attribute: item[each.attribute] for each in layout.key})
 
 
-def _difference(
+def _difference[T](
     layout: Layout[T], obj: T, attribute: str, old: AttributeValue | None, new: AttributeValue | None
 ) -> tuple[Kind, str, str] | None:
     """Return the kind, the path and the fix of a difference, or None if it does not matter."""

@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad
@@ -20,7 +20,7 @@ T = TypeVar("T")
 _TYPES = frozenset(("S", "N", "B", "SS", "NS", "BS", "M", "L", "BOOL", "NULL"))
 
 
-class Conversions(Generic[T]):
+class Conversions[T]:
     """What an entity does without a request."""
 
     _layout: "Layout[T]"
@@ -84,7 +84,7 @@ class Schema(Conversions[T]):
         return f"<Schema {self._layout.name}>"
 
 
-def layout_of(schema: Schema[T], codec: Codec) -> "Layout[T]":
+def layout_of[T](schema: Schema[T], codec: Codec) -> "Layout[T]":
     """Return the layout of a schema, for a table with a codec. Raises `ValueError` if they store values differently."""
     own = schema._layout.codec
     if (own.floats, own.converters) != (codec.floats, codec.converters):

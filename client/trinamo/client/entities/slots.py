@@ -249,6 +249,6 @@ def _stored_as(field: Field) -> str | None:
         samples = [sample for sample in _SAMPLES if type(sample) is cls]
     try:
         kinds = {next(iter(field.dump(sample))) for sample in samples}
-    except (TypeError, ValueError):  # the field accepts only some values of its class
+    except TypeError, ValueError:  # the field accepts only some values of its class
         return {str: "S", int: "N"}.get(cls)
     return kinds.pop() if len(kinds) == 1 else None

@@ -25,7 +25,7 @@ from trinamo.client.network.scheduler import Scheduler
 T = TypeVar("T")
 
 
-def run(coroutine: Coroutine[Any, Any, T]) -> T:
+def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Return the result of a coroutine that waits only through a `Blocking`."""
     try:
         coroutine.send(None)

@@ -91,7 +91,7 @@ class RowFile:
             )
         return count, int(size)
 
-    def read(self) -> Generator[tuple[bytes, bytes], None, None]:
+    def read(self) -> Generator[tuple[bytes, bytes]]:
         """Yield all rows. Raises `StorageDamaged`."""
         with self._using("read") as database:
             database.text_factory = bytes  # damage may turn any value into invalid text

@@ -3,7 +3,7 @@
 from collections import OrderedDict
 from collections.abc import Callable, Iterable
 from enum import Enum
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -15,9 +15,6 @@ from trinamo.bugs.findings.senders import RequestReference, Sender
 from trinamo.bugs.findings.testcode import TestCode
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 FINDINGS_MAX: Final = 1_000
 SOURCES_MAX: Final = 500  # tests, and lines in them, of one finding
@@ -276,7 +273,7 @@ def money(amount: float, prices: Prices) -> str:
     return f"{amount:,.2f} {prices.currency}"
 
 
-class Recent(Generic[K, V]):
+class Recent[K, V]:
     """A mapping that forgets the entry that was set longest ago."""
 
     def __init__(self, size: int = REMEMBERED_MAX) -> None:

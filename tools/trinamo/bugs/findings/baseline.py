@@ -218,7 +218,7 @@ class Baseline:
         try:
             if tree["version"] == VERSION:
                 return cls(_entries(tree["findings"]), has_strict_tables=_flag(tree, _STRICT_TABLES))
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             pass
         raise ValueError(_INVALID)
 
@@ -234,7 +234,7 @@ def _entries(findings: Iterable[Any]) -> Iterator[tuple[KnownFinding, bool]]:
     for number, fields in enumerate(findings, 1):
         try:
             yield _entry(fields)
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             raise ValueError(f"{_INVALID}: entry {number} has a missing, unknown or invalid field") from None
 
 

@@ -9,13 +9,11 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
 from itertools import takewhile
-from typing import Final, TypeVar
+from typing import Final
 
 import attrs
 
 from trinamo.bugs.sources.accepts import statement
-
-T = TypeVar("T")
 
 CONFLICT: Final = "transaction_conflict"
 OWN_TYPES: Final = {"swallowed_error": "InternalServer", "throttle": "Throughput|Throttl", CONFLICT: "Cancel"}
@@ -78,7 +76,7 @@ class Handling(Enum):
     """`return 0`, or `raise NameIsTaken()`."""
 
 
-def hiding_handler(
+def hiding_handler[T](
     kind: str, frames: Iterable[tuple[T, Iterable[Sequence[Handler]]]], *, any_loop_retries: bool = False
 ) -> tuple[T, Handler] | None:
     """Follow an error from its request outward, and return the first handler that hides it, with its frame.

@@ -189,7 +189,7 @@ class Sources:
             ):
                 return None
             text = path.read_text(encoding="utf-8", errors="replace")
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
         return _File(text.split("\n"), without_comments(name, text), accepted_by_line(name, text))
 

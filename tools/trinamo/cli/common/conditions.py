@@ -17,7 +17,7 @@ import copy
 import json
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import attrs
 
@@ -46,8 +46,8 @@ from trinamo.expressions.syntax import (
 )
 from trinamo.item_files.values import AttributeValue, Item, display_value, to_value
 
-_Term: TypeAlias = Comparison | Between | In | FunctionCall
-_Names: TypeAlias = tuple[str, ...]
+type _Term = Comparison | Between | In | FunctionCall
+type _Names = tuple[str, ...]
 
 _CONSTANTS: Final = ("true", "false", "null")
 _NAME: Final = re.compile(r"[^\W\d][\w -]{0,60}")

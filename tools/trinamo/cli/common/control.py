@@ -4,7 +4,7 @@ import math
 import os
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 from click.core import ParameterSource
@@ -18,7 +18,6 @@ _VERSION_MAX_S: Final = 2.0
 _COMPARED: Final = "trinamo.release_compared"
 
 Command = Callable[..., Any]
-T = TypeVar("T")
 
 
 def cluster_options(command: Command) -> Command:
@@ -32,7 +31,7 @@ def cluster_options(command: Command) -> Command:
     return endpoint_option("url")(command)
 
 
-def given_in_group(name: str, own: T) -> T:
+def given_in_group[T](name: str, own: T) -> T:
     """Return the value of an option that may also come before the verb, as in `nodes --endpoint URL add`."""
     context = click.get_current_context()
     if context.parent is None or context.get_parameter_source(name) == ParameterSource.COMMANDLINE:

@@ -27,7 +27,7 @@ def missed_regions(url: str, region: str | None, profile: str | None) -> list[st
     client = ControlClient(url, WAIT_S)
     try:
         home = client.read(client.send("GET", _PATH, {}, b"", None, DEFAULT_REGION), _PATH)
-    except (ControlRefused, ConnectionError):
+    except ControlRefused, ConnectionError:
         return []  # another engine, or a failure that the command's own request reports
     regions = home.get("separate_regions")
     return list(map(str, regions)) if isinstance(regions, list) else []

@@ -4,7 +4,7 @@ Such a command passes their values to `read_dev_server`. An option that `Config`
 """
 
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 
@@ -26,8 +26,6 @@ from trinamo.cli.serve.server import (
     transaction_conflicts_option,
 )
 from trinamo.cli.serve.settings import setting
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 CHAOS_RATE: Final = 0.05
 
@@ -248,7 +246,7 @@ _OPTIONS: Final = (
 )
 
 
-def dev_options(command: F) -> F:
+def dev_options[F: Callable[..., Any]](command: F) -> F:
     for option in reversed(_OPTIONS):
         command = option(command)
     return command

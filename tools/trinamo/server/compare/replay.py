@@ -39,7 +39,7 @@ def read_recorded(text: bytes) -> Recorded:
             return Recorded(
                 str(file["other"]), config, requests, Rule(**file["rule"]), dict(file["answers"]["other"])
             )
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         pass
     raise ValueError("this is not a difference file written by --compare")
 
@@ -55,7 +55,7 @@ async def replay(recorded: Recorded) -> list[Mismatch]:
         raise ValueError(ours)
     try:
         return mismatches(ours, recorded.theirs, recorded.rule)
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         raise ValueError("the response in the file is not a DynamoDB response") from None
 
 

@@ -36,7 +36,9 @@ PAUSE_S: Final = 0.05
 WATCH_S: Final = 0.5
 
 
-async def on_majority(cluster: LiveCluster, step: Step[T], *, failed: str, unknown: str | None = None) -> T:
+async def on_majority[T](
+    cluster: LiveCluster, step: Step[T], *, failed: str, unknown: str | None = None
+) -> T:
     """Return the result of a step on a node of the majority. Raises `BadControlRequest`.
 
     The error begins with `failed` if the step had no effect, and otherwise with `unknown`. A step that only reads has no `unknown`.
@@ -125,7 +127,7 @@ async def wait_for_process(cluster: LiveCluster) -> None:
         await clock.sleep_until(clock.monotonic() + PAUSE_S)
 
 
-async def while_running(
+async def while_running[T](
     cluster: LiveCluster, node: Node, step: Step[T], may_succeed: Callable[[], bool] = lambda: True
 ) -> T:
     """Return the result of a step. Raises `OutcomeUnknown` if the node crashes or stays paused, which stops its timers."""

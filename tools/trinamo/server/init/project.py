@@ -185,7 +185,7 @@ class ProjectLoad:
         address = self._address(loader, table)
         try:
             outcome = await loader.load_table(table)
-        except (ApiError, ValueError):
+        except ApiError, ValueError:
             await self.discard(address)
             raise
         await self._finish(address)

@@ -27,7 +27,7 @@ def can_complete(table: InitialTable, described: Request) -> bool:
         declared = {
             each["AttributeName"]: each["AttributeType"] for each in table.creation["AttributeDefinitions"]
         }
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return False
     has_same_types = all(declared[name] == stored[name] for name in declared.keys() & stored.keys())
     return has_same_types and Shape.of(table.creation).keys == Shape.of(described).keys

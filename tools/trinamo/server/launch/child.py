@@ -155,7 +155,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
             await trio.lowlevel.wait_readable(launcher.fileno())
             try:
                 message = launcher.recv()
-            except (EOFError, ConnectionResetError):
+            except EOFError, ConnectionResetError:
                 scope.cancel()
                 return
             if message == GO:

@@ -132,7 +132,7 @@ class Child:
         await trio.lowlevel.wait_readable(self.connection.fileno())
         try:
             return self.connection.recv()
-        except (EOFError, ConnectionResetError):
+        except EOFError, ConnectionResetError:
             return None
 
     def send(self, message: str | Addresses) -> None:

@@ -50,6 +50,6 @@ async def _has_caught_up(cluster: LiveCluster, address: TableAddress) -> bool:
                     request = WaitForIndex(route.epoch, route.end, index.index_id)
                     if not (await node.router.call(route, request)).in_time:
                         return False
-    except (OperatingError, BadControlRequest):  # a split, an election or a crash
+    except OperatingError, BadControlRequest:  # a split, an election or a crash
         return False
     return True

@@ -57,7 +57,7 @@ def _has_stores(data: Path) -> bool:
         return any(
             NODE_NAME.match(name) for name in os.listdir(data)
         )  # n1.damaged counts, while n1 is replaced
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError:
         return True  # for example, no file descriptor is free

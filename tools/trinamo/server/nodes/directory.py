@@ -18,7 +18,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import attrs
 
@@ -39,8 +38,6 @@ from trinamo.server.nodes.machines import Disk
 from trinamo.supervisor.placement.replica_assignment import known_topology
 from trinamo.world import Random, Storage
 
-D = TypeVar("D", bound=Disk)
-
 _log = Logger("trinamo.node")
 
 
@@ -54,7 +51,7 @@ def storages(config: Config, *, with_items: bool = True) -> dict[NodeId, MemoryS
     )
 
 
-def disks_of_members(
+def disks_of_members[D: Disk](
     found: Iterable[NodeId], config: Config, disk_of: Callable[[NodeId], D]
 ) -> dict[NodeId, D]:
     """Return the disk of each node in the latest topology on the disks of the nodes `found`. Raises `StorageError`."""

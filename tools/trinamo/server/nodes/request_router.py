@@ -174,7 +174,7 @@ class RequestRouter:
         except OperatingError:
             self._barrier.doubts += 1
             return internal_server_error()
-        except (trio.Cancelled, ReplyDropped):
+        except trio.Cancelled, ReplyDropped:
             self._barrier.doubts += 1
             raise
         finally:

@@ -2,15 +2,13 @@
 
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import attrs
 import trio
 
 from trinamo.base.log import Logger
 from trinamo.world import Clock, move_on_at
-
-R = TypeVar("R")
 
 RUNNING_WAIT_MAX_S: Final = 5.0  # a function may be in a debugger, or may itself wait for the reset
 HOLD_MAX_S: Final = 600.0  # with `--processes`, the process that would end the hold may be killed
@@ -37,7 +35,7 @@ current_caller: ContextVar[Caller | None] = ContextVar("current_caller", default
 """In the task or worker thread that runs a trigger's function: that trigger."""
 
 
-async def as_caller(caller: Caller | None, work: Callable[[], Awaitable[R]]) -> R:
+async def as_caller[R](caller: Caller | None, work: Callable[[], Awaitable[R]]) -> R:
     """Do some work as a part of a trigger's call, also in another event loop."""
     token = current_caller.set(caller)
     try:

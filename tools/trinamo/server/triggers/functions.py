@@ -125,7 +125,7 @@ def python_function(handler: Callable[..., Any]) -> Function:
             if _is_async(handler):
                 return await handler(*arguments)
             return await run_users_code(lambda: handler(*arguments))
-        except (trio.Cancelled, KeyboardInterrupt, GeneratorExit):
+        except trio.Cancelled, KeyboardInterrupt, GeneratorExit:
             raise
         except (
             BaseException

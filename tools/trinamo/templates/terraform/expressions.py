@@ -277,7 +277,7 @@ class Scope:
             return stand_in((name, arguments))
         try:
             result = function(*arguments)
-        except (Unresolved, Unbounded):
+        except Unresolved, Unbounded:
             raise
         except (ValueError, *_MISTAKES) as error:
             raise Invalid(f"{self.source}: {name}: {error}") from None

@@ -120,7 +120,7 @@ class Usage:
         """One line, since pytest shortens it: requests of one kind that follow each other are together."""
         try:
             report = self.report
-        except (RuntimeError, ConnectionError):
+        except RuntimeError, ConnectionError:
             return "<Usage of a cluster that has stopped>"
         kinds = groupby(_log(report), lambda each: (each.operation, each.table, each.error))
         groups = [_describe(list(requests)) for _, requests in kinds]

@@ -30,7 +30,7 @@ class Interrupted(RuntimeError):
     """A task in another thread was canceled, or its event loop has ended."""
 
 
-async def _report(
+async def _report[R](
     work: Callable[[], Awaitable[R]], outcome: "Future[R]", canceled: type[BaseException]
 ) -> None:
     """Run `work`, and put its result or exception into `outcome`. The loop's own `canceled` exception must pass through."""
@@ -156,7 +156,7 @@ async def wait_until_done(outcome: "Future[Any]") -> None:
     await done.wait()
 
 
-async def run_in(loop: Loop, work: Callable[[], Awaitable[R]], *, cancels: bool = True) -> R:
+async def run_in[R](loop: Loop, work: Callable[[], Awaitable[R]], *, cancels: bool = True) -> R:
     """Run a task in another loop, and return its result. Without `cancels`, it continues if the caller is canceled."""
     outcome, cancel = loop.start(work)
     try:
@@ -193,7 +193,7 @@ async def wait_shielded(outcome: "Future[R]") -> R:
     return outcome.result()
 
 
-def start_thread(function: Callable[[], R]) -> "Future[R]":
+def start_thread[R](function: Callable[[], R]) -> "Future[R]":
     """Call a blocking function in a new thread."""
     outcome: Future[R] = Future()
 

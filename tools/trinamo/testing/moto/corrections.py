@@ -45,7 +45,7 @@ def corrected(parameters: Mapping[str, Any], *, emulates_indexes: bool = False) 
     rules = (_placeholders, *_RULES) if emulates_indexes else _RULES
     try:
         return request, [fix for rule in rules for fix in rule(request)]
-    except (KeyError, IndexError, TypeError, AttributeError):
+    except KeyError, IndexError, TypeError, AttributeError:
         # The request is malformed, which is possible if the client has turned off botocore's validation.
         return dict(parameters), []
 

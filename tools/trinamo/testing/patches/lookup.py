@@ -67,7 +67,7 @@ def _missing_word(module: Any, words: list[str]) -> str | None:
     """Return the first of `words` that a module's source does not contain."""
     try:
         source = module.__loader__.get_data(module.__file__).decode()  # a test may have mocked `open`
-    except (AttributeError, OSError, UnicodeError):  # it was installed without its source
+    except AttributeError, OSError, UnicodeError:  # it was installed without its source
         return None
     # The check for the start of a word comes last, because a pattern with a literal prefix is much faster.
     return next((word for word in words if not re.search(rf"{word}\b(?<!\w{word})", source)), None)

@@ -74,7 +74,7 @@ class ExpensiveTests:
             try:
                 if used is not None and (report := used.report)["totals"]["requests"]:
                     item.stash[_USED] = report["totals"] | {"cost": report["cost"]}
-            except (RuntimeError, ConnectionError):
+            except RuntimeError, ConnectionError:
                 notices_of(item.config).add_for_test(
                     "--dynamodb-usage could not count the requests", item.nodeid
                 )

@@ -181,7 +181,7 @@ class ItemFixtures(TestFixtures):
             self._active.remove(fixture)
             try:
                 internals.finish_fixture(*fixture)
-            except (KeyboardInterrupt, pytest.exit.Exception):
+            except KeyboardInterrupt, pytest.exit.Exception:
                 raise
             except BaseException as error:
                 if is_timeout(error):

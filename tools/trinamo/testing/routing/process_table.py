@@ -87,7 +87,7 @@ class PsutilTable:
 
         try:
             return getattr(psutil.Process(pid), name)(**options)
-        except (psutil.Error, OSError):
+        except psutil.Error, OSError:
             return ()
 
 

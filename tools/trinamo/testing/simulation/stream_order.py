@@ -3,13 +3,12 @@
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from itertools import combinations
 from random import Random
-from typing import Final, TypeVar
+from typing import Final
 
 SEEDS_MAX: Final = 8
 _CANDIDATES: Final = range(1, 101)
 _RECORDS_MAX: Final = 30  # of one read, among which swaps are counted
 
-T = TypeVar("T")
 Reads = Mapping[str, Sequence[Sequence[str]]]
 """For each trigger, its reads of the stream. A read has the item of each record."""
 
@@ -18,7 +17,7 @@ def random_of(seed: int, trigger: str) -> Random | None:
     return Random(f"{seed}/batches/{trigger}") if seed else None
 
 
-def batches(
+def batches[T](
     records: Sequence[T], item_of: Callable[[T], str], size: int, random: Random | None
 ) -> Iterator[Sequence[T]]:
     """With `random`, the items are spread over two shards, and a batch may have a single record."""

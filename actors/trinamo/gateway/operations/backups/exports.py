@@ -181,7 +181,7 @@ def _check_time(moment: float, window: Window, created_at: float) -> None:
 def _shown(moment: float) -> str:
     try:
         return format_time(moment, "seconds")
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return str(moment)  # beyond the calendar
 
 

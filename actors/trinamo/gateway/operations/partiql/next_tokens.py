@@ -13,7 +13,7 @@ The checksum detects texts that are not tokens; it is no signature. The fingerpr
 import hashlib
 from base64 import b64decode, b64encode
 from binascii import Error as Base64Error
-from typing import Final, TypeAlias
+from typing import Final
 
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request
@@ -22,7 +22,7 @@ from trinamo.model.values.items import encode_item
 _CHECKSUM_SIZE: Final = 8
 _FINGERPRINT_SIZE: Final = 16
 
-Position: TypeAlias = bytes | int
+type Position = bytes | int
 """The key of the last row, or the count of finished ranges."""
 
 
@@ -39,7 +39,7 @@ def position_of(request: Request) -> Position | None:
         return None
     try:
         content = b64decode(token, validate=True)
-    except (Base64Error, ValueError):
+    except Base64Error, ValueError:
         raise validation("Invalid NextToken") from None
     checksum, rest = content[:_CHECKSUM_SIZE], content[_CHECKSUM_SIZE:]
     if checksum != _digest(_CHECKSUM_SIZE, rest) or len(rest) < _FINGERPRINT_SIZE:

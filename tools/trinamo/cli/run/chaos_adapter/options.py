@@ -2,13 +2,12 @@
 
 import math
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import click
 
 CHAOS_RUNS: Final = 60  # a suite with sandboxes needs about 20
 
-_F = TypeVar("_F", bound=Callable[..., Any])
 
 _OPTIONS: Final = (
     click.option(
@@ -60,7 +59,7 @@ _UNRESTORABLE: Final = ("data", "upstream", "compare")
 """With these flags, the tables are in the user's data directory or in another database, which chaos must not replace."""
 
 
-def chaos_options(command: _F) -> _F:
+def chaos_options[F: Callable[..., Any]](command: F) -> F:
     for option in reversed(_OPTIONS):
         command = option(command)
     return command

@@ -26,7 +26,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 import attrs
 import trio
@@ -52,9 +52,6 @@ MOTO: Final = "moto"
 SWITCH: Final = "--trinamo"
 ONE_NODE: Final = "one node"
 RUN_SECONDS_MAX: Final = 600
-
-S = TypeVar("S")
-R = TypeVar("R")
 
 
 @attrs.frozen
@@ -377,7 +374,7 @@ def _installed_mocks() -> tuple[list[str], list[str]]:
     return [TRINAMO, MOTO], []
 
 
-def _in_turn(subjects: Sequence[S], count: int, run: Callable[[S], R]) -> dict[S, list[R]]:
+def _in_turn[S, R](subjects: Sequence[S], count: int, run: Callable[[S], R]) -> dict[S, list[R]]:
     results: dict[S, list[R]] = {subject: [] for subject in subjects}
     for subject in [*subjects] * count:
         results[subject].append(run(subject))

@@ -71,7 +71,7 @@ class Connection:
         try:
             received = self.peer.recv(RECEIVE_SIZE)
             self._parser.feed_data(received)
-        except (OSError, httptools.HttpParserError):
+        except OSError, httptools.HttpParserError:
             return False
         return bool(received)
 
@@ -118,7 +118,7 @@ class BareServer:
             status = b"200 OK"
             try:
                 rows += rows_of_trade(body, self._sequence_number)
-            except (LookupError, TypeError, ValueError):  # the request is not a trade
+            except LookupError, TypeError, ValueError:  # the request is not a trade
                 status = b"400 Bad Request"
             responses.append((peer, _RESPONSE % (status, self._sequence_number, zlib.crc32(b"{}"))))
         self._requests.clear()

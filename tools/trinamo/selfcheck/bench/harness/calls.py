@@ -121,7 +121,7 @@ def find_stream(call: Caller, table: str) -> str | None:
     """Return the ARN of the stream of a table. Some servers accept a table with a stream, and have none."""
     try:
         return str(call("ListStreams", {"TableName": table}, STREAMS)["Streams"][0]["StreamArn"])
-    except (RequestFailed, LookupError):
+    except RequestFailed, LookupError:
         return None
 
 

@@ -7,11 +7,9 @@ sum is as exact as one of its parts: within `GROWTH`.
 import math
 from collections import Counter
 from collections.abc import Mapping
-from typing import Final, TypeVar
+from typing import Final
 
 import attrs
-
-T = TypeVar("T", int, str)
 
 GROWTH: Final = 1.1
 LEAST_S: Final = 1e-6  # the fastest class
@@ -92,5 +90,5 @@ class Metrics:
         )
 
 
-def _sum(one: Mapping[T, int], other: Mapping[T, int]) -> dict[T, int]:
+def _sum[T: (int, str)](one: Mapping[T, int], other: Mapping[T, int]) -> dict[T, int]:
     return dict(sorted((Counter(one) + Counter(other)).items()))

@@ -251,9 +251,9 @@ def _run_exit_handler(handler: _Handler) -> list[Any]:
     listeners.append(on_contact)
     try:
         handler()
-    except (_Postponed, pytest.fail.Exception):  # the watchdog ends a handler that waits too long
+    except _Postponed, pytest.fail.Exception:  # the watchdog ends a handler that waits too long
         is_postponed = True
-    except (Exception, SystemExit):  # noqa: BLE001  # Python only prints it too
+    except Exception, SystemExit:  # noqa: BLE001  # Python only prints it too
         traceback.print_exc()
     finally:
         listeners.remove(on_contact)

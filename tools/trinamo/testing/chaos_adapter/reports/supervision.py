@@ -93,7 +93,7 @@ class Supervision:
         """Show the progress during the block. It goes to a copy of standard output, because pytest captures the original."""
         try:
             descriptor = None if self._is_worker else os.dup(sys.stdout.fileno())
-        except (OSError, ValueError):  # pytest runs inside another program
+        except OSError, ValueError:  # pytest runs inside another program
             descriptor = None
         if descriptor is None:
             yield

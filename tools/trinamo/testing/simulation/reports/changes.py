@@ -54,7 +54,7 @@ class Changes:
         attributes = attributes_of(part)
         try:
             return untyped({name: attributes[name] for name in names if name in attributes})
-        except (ArithmeticError, AttributeError, TypeError, ValueError):
+        except ArithmeticError, AttributeError, TypeError, ValueError:
             return {}
 
     def write(self, part: Access) -> Access:
