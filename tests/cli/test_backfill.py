@@ -73,7 +73,7 @@ def test_a_number_in_quotes_does_not_widen_the_filter():
         (["trades", "SET a = :v", "--filter", "qty = 2"], 2, "write the value itself"),
         (["trades", "SET a = 1", "--filter", "#s = 2"], 2, "write the name itself"),
         (["trades", "SET a = 1", "--filter", "qty ="], 2, "filter is invalid"),
-        (["trades", "SET a = 1", "--filter", ""], 2, "filter is invalid"),
+        (["trades", "SET a = 1", "--filter", ""], 2, "can not be empty. Nothing was written"),
         (["trades", "SET a = 1", "--filter", "qty = 1e999"], 2, "filter is invalid"),
         (["trades", "REMOVE state", "--filter", "state <> paid"], 1, "put strings in quotes"),
         (["trades", *RENAME, "--rate", "0"], 2, "--rate"),
@@ -97,8 +97,6 @@ def test_a_terminal_gets_one_line_if_many_items_fail_alike(monkeypatch, capsys):
     monkeypatch.setattr(sys, "stdout", terminal := Terminal())
     assert run(["backfill", "trades", "SET kind = sale", "--filter", "attribute_not_exists(kind)"]) == 1
     [line] = capsys.readouterr().err.splitlines()
-    assert ("13 of the items" in line, "put strings in quotes" in line, terminal.getvalue()) == (
-        True,
-        True,
-        "",
-    )
+    assert "13 of the items" in line
+    assert line.endswith("names an attribute (sale): check its spelling, or put strings in quotes")
+    assert terminal.getvalue() == ""

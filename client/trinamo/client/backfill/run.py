@@ -64,7 +64,7 @@ async def backfill(
     try:
         result = await _Run(client, scan, table, Planner(table, editor(table.key), scan), options).run()
     except Refused as refused:
-        raise ValueError(f"{refused}. Nothing was written") from None
+        raise ValueError(f"{str(refused).rstrip(';.')}. Nothing was written") from None
     if result.failures and not options.dry_run:
         incomplete = BackfillIncomplete(result)
         name_tables(incomplete, [scan["TableName"]])
