@@ -489,3 +489,23 @@ def test_the_terminal_shows_advice_of_each_rule_before_it_repeats_one():
     lines = [each.text for each in report_lines(report.new(), "--html")]
     assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [1, 7, 9, 2, 8, 3]
     assert lines[-1].endswith("[index_lag]; also at inn.py:4, inn.py:5, inn.py:6")
+
+
+def races(count):
+    steps = tuple(Step(caller, "GetItem reads a bed", None) for caller in "ABABAB")
+    fields = {"why": "No lock.", "steps": steps, "expected": ("2 beds",), "actual": ("1 bed",)}
+    return report_of([found("race", f"book:{line}", **fields) for line in range(1, count + 1)]).new()
+
+
+@pytest.mark.parametrize("count", [1, 2, 5, 9, 10, 11, 40])
+def test_the_default_report_is_never_longer_than_the_verbose_one(count):
+    default, verbose = (report_lines(races(count), "--html", verbose_flag=flag) for flag in ("-v", ""))
+    assert len(default) <= len(verbose)
+    assert not any("No lock." in each.text for each in default)
+    assert any("No lock." in each.text for each in verbose)
+
+
+@pytest.mark.parametrize(("count", "flag", "diagrams"), [(2, "-v", 2), (5, "-v", 0), (5, "", 5)])
+def test_a_default_report_has_diagrams_only_if_it_fits_a_screen(count, flag, diagrams):
+    lines = report_lines(races(count), "--html", verbose_flag=flag)
+    assert sum("caller A" in each.text for each in lines) == diagrams

@@ -17,6 +17,7 @@ from trinamo.bugs.findings.yields import is_of_a_rare_kind
 WIDTH: Final = 100
 LISTED_MAX: Final = 10  # tests or lines under a finding
 ADVICE_MAX: Final = 5  # a reader skips a longer list, and the real bugs in it
+SCREEN_LINES: Final = 60  # without the verbose flag, a longer report is grouped by kind
 LINES_MAX: Final = 210  # a longer report gets shorter details
 
 _SHORT_WIDTH: Final = 140
@@ -101,10 +102,12 @@ def _one_line_each(advice: Sequence[Group]) -> Iterator[Printed]:
 
 def _fitted(bugs: Sequence[Group], html_flag: str, room: int, *, is_short: bool) -> list[Printed]:
     index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
-    if len(lines := [*index, *_in_full(bugs, is_short=is_short)]) <= room:
+    lines = [*index, *_in_full(bugs, is_short=is_short)]
+    if len(lines) <= (SCREEN_LINES if is_short and len(bugs) > 1 else room):
         return lines
-    for outcome_lines, with_advice in (2, True), (1, True), (1, False):
-        if len(lines := [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice)]) <= room:
+    for outcome_lines, with_advice in (1 if is_short else 2, True), (1, True), (1, False):
+        lines = [*index, *_by_kind(bugs, outcome_lines, with_advice=with_advice, with_why=not is_short)]
+        if len(lines) <= room:
             break
     hint = f"{html_flag} writes all details." if html_flag else "The HTML report has all details."
     if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
@@ -137,12 +140,14 @@ def _details(bug: Group, explained_at: Group | None = None, *, is_short: bool = 
     yield from (line for row in after for line in _listed(row))
 
 
-def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
+def _by_kind(
+    bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool, with_why: bool
+) -> Iterator[Printed]:
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
         # The fixes of one kind can differ, as for a race on a number and a race on a set.
         fixed_at: dict[str, Group] = {}
-        whys, fixes = ({getattr(bug.first, name) for bug in of_kind} for name in ("why", "fix"))
+        whys, fixes = {bug.first.why for bug in of_kind if with_why}, {bug.first.fix for bug in of_kind}
         shared = [text for texts in (whys, fixes) if len(texts) == 1 for text in texts if text]
         explanation = " ".join([f"{kind}:", *shared])
         yield Printed("")
