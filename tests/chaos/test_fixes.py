@@ -141,7 +141,7 @@ def test_each_fix_that_chaos_can_choose_has_a_faulty_function():
 
 
 def test_a_report_names_the_price_of_its_transactions_once(runs):
-    assert runs[0].output.count("Plain writes to a transaction's items") == 1
+    assert runs[0].output.count("A transaction must retry conflicts") == 1
     assert "TransactionConflict" not in runs[1].output
 
 

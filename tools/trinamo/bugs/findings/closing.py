@@ -10,7 +10,7 @@ from trinamo.bugs.findings.pointers import explain_command, helper_file
 
 WRITERS_MAX: Final = 10
 
-_PRICE: Final = "Plain writes to a transaction's items must retry TransactionConflictException."
+_PRICE: Final = "A transaction must retry conflicts, and plain writes to its items must retry TransactionConflictException."
 _RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does, run"
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
