@@ -69,9 +69,12 @@ def test_a_long_list_does_not_show_a_shared_item_on_one_side_only():
     items = [{"pk": name} for name in "abcdefghijklm"]
     assert contrasted(changes(*items[:6]), changes(*items[:5]))[1][-1] == "shop: {'pk': 'e'}"
     shared = "6 items that both outcomes have"
-    assert contrasted(changes(*items[:6]), changes(*items[:7])) == ((shared,), ("shop: {'pk': 'g'}", shared))
+    assert contrasted(changes(*items[:6]), changes(*items[:7])) == (
+        (f"only {shared}",),
+        ("shop: {'pk': 'g'}", shared),
+    )
     expected, actual = contrasted(changes(*items), changes(*items[:6]))
-    assert (expected[5:], actual) == (("shop: {'pk': 'l'}", "and 1 more item", shared), (shared,))
+    assert (expected[5:], actual) == (("shop: {'pk': 'l'}", "and 1 more item", shared), (f"only {shared}",))
 
 
 def test_items_with_different_keys_keep_their_own_values():

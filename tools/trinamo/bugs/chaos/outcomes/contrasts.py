@@ -265,7 +265,7 @@ def _lines(
     if len(pairs) > ITEMS_SHOWN_MAX:
         lines.append(f"and {counted(len(pairs) - ITEMS_SHOWN_MAX, 'more item')}")
     if shared := len(items) - len(pairs):
-        lines.append(f"{counted(shared, 'item')} that both outcomes have")
+        lines.append(f"{'' if lines else 'only '}{counted(shared, 'item')} that both outcomes have")
     return tuple(lines or ["no item changes"])
 
 
