@@ -21,6 +21,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
+from trinamo.partition.reads import feed_progress
 from trinamo.partition.reads.reads import Reads
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
@@ -410,15 +411,19 @@ async def test_a_write_whose_replica_fails_in_its_evaluation_has_an_unknown_outc
 
 
 @pytest.mark.slow
-async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_clock: MockClock) -> None:
-    """Otherwise many connections would be throttled after some seconds."""
+@pytest.mark.parametrize(("far_behind_bytes", "passes"), [(0, 100), (feed_progress.FAR_BEHIND_BYTES, 300)])
+async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, far_behind_bytes: int, passes: int
+) -> None:
+    """Otherwise many connections would be throttled after some seconds. It gives way only until it is far behind."""
+    monkeypatch.setattr(feed_progress, "FAR_BEHIND_BYTES", far_behind_bytes)
     async with running() as cluster:
         await create(cluster, indexed=True)
         table = cluster.nodes[0].view.tables[HERE]
         index = replica(cluster, "n1", table.indexes[0].partitions[0].partition)
         results: list[Result] = []
         ready: list[tuple[ApiRequest, Done]] = []
-        for number in range(100 * READY_MAX):
+        for number in range(passes * READY_MAX):
             item = {**KEY, "sk": {"N": str(number)}, "text": {"S": "a"}, "note": {"S": "x" * 800}}
             ready.append((request("PutItem", {"Item": item}), results.append))
             if len(ready) == READY_MAX:
@@ -426,7 +431,7 @@ async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_cl
                 ready = []
                 await trio.lowlevel.checkpoint()
         assert set(results) == {b"{}"}
-        assert len(results) - index.state.applied.counts[0] < 1_000
+        assert len(results) - index.state.applied.counts[0] < 1_000 + far_behind_bytes // 800
 
 
 @pytest.mark.slow
