@@ -5,7 +5,6 @@
 
 import Module from "node:module";
 import { type AnyNode, type BlockStatement, type ExportDefaultDeclaration, type Program, tokenizer } from "acorn";
-import MagicString from "magic-string";
 import { DEFAULT_EXPORT, isProject, pathOf, projectPath } from "../callers/frames.js";
 import type { Format, Loading } from "../routing/loading.js";
 import { type Declaration, declarationsIn, importsIn, withoutExport } from "./declarations.js";
@@ -46,10 +45,9 @@ export function instrumentLoading({ source, file, format, hasTypes }: Loading, w
   return instrument(hasTypes && isProject(file) ? withoutTypes(source) : source, file, format, warn);
 }
 
-/** Node.js 22 and later run TypeScript. If the types cannot be removed, Node.js transforms them or reports the error. */
+/** If the types cannot be removed, Node.js reports the error when it loads the file. */
 export function withoutTypes(source: string): string {
-  const { stripTypeScriptTypes } = Module as { stripTypeScriptTypes?(source: string): string };
-  return tryRead(() => stripTypeScriptTypes?.(source)) ?? source;
+  return tryRead(() => Module.stripTypeScriptTypes(source)) ?? source;
 }
 
 function withFooter(source: string, path: string, given: Format): string {
@@ -57,12 +55,12 @@ function withFooter(source: string, path: string, given: Format): string {
   const format = program.sourceType === "module" ? "module" : given;
   const scope = format === "wrapped" ? bodyOfWrapper(program.body.at(-1)) : program;
   if (!scope) return source; // the project runs a script of its own
-  const edited = new MagicString(source);
-  const declarations = declarationsIn(scope);
-  if (format === "module") declarations.push(...makeExportsAssignable(program, edited));
-  const loaded: Loaded = { path, source: edited.toString(), format, declarations, imports: importsIn(scope) };
+  const [edited, added] = format === "module" ? withAssignableExports(program, source) : [source, []];
+  const declarations = [...declarationsIn(scope), ...added];
+  const loaded: Loaded = { path, source: edited, format, declarations, imports: importsIn(scope) };
   const footer = `${FOOTER_START}${JSON.stringify(loaded)}, ($code) => eval($code));`;
-  return edited.appendLeft(format === "wrapped" ? scope.end - 1 : source.length, footer).toString();
+  const end = format === "wrapped" ? scope.end - 1 : edited.length;
+  return edited.slice(0, end) + footer + edited.slice(end);
 }
 
 function parse(source: string, format: Format): Program {
@@ -90,29 +88,28 @@ function bodyOfWrapper(node: AnyNode | undefined): BlockStatement | undefined {
   }
 }
 
-/** The exports of a native module change only if the module assigns to its variables. Returns the added variables. */
-function makeExportsAssignable(program: Program, edited: MagicString): Declaration[] {
+/** The exports of a native module change only if the module assigns to its variables. Also returns the added variables. */
+function withAssignableExports(program: Program, source: string): [source: string, added: Declaration[]] {
+  let edited = source;
+  // These edits keep the length, so the positions of the default export stay valid.
   for (const node of program.body.map(withoutExport)) {
     const isConstant = node.type === "VariableDeclaration" && node.kind === "const";
-    if (isConstant) replaceInPlace(edited, node.start, node.start + "const".length, "let");
+    if (isConstant) edited = replacedInPlace(edited, node.start, node.start + "const".length, "let");
   }
   const statement = program.body.find((each) => each.type === "ExportDefaultDeclaration");
-  if (!statement || edited.original.includes(DEFAULT_EXPORT)) return [];
+  if (!statement || source.includes(DEFAULT_EXPORT)) return [edited, []];
   const { declaration } = statement;
   const isDeclaration = declaration.type === "FunctionDeclaration" || declaration.type === "ClassDeclaration";
-  if (isDeclaration && declaration.id) return [];
-  nameDefaultExport(statement, isDeclaration, edited);
-  edited.append(`\n;export { ${DEFAULT_EXPORT} as default };`);
-  return [{ name: DEFAULT_EXPORT, isDestructured: false, isFromPackage: false }];
+  if (isDeclaration && declaration.id) return [edited, []];
+  return [
+    `${withNamedDefault(statement, isDeclaration, edited)}\n;export { ${DEFAULT_EXPORT} as default };`,
+    [{ name: DEFAULT_EXPORT, isDestructured: false, isFromPackage: false }],
+  ];
 }
 
 /** A function stays a declaration, because a circular import may call it before its module has run. */
-function nameDefaultExport(
-  { start, end }: ExportDefaultDeclaration,
-  isDeclaration: boolean,
-  edited: MagicString,
-): void {
-  const text = edited.original.slice(start, end);
+function withNamedDefault({ start, end }: ExportDefaultDeclaration, isDeclaration: boolean, source: string): string {
+  const text = source.slice(start, end);
   const head = isDeclaration ? ["export", "default", "async", "function", "*", "class"] : ["export", "default"];
   const words: string[] = [];
   let length = 0;
@@ -122,20 +119,12 @@ function nameDefaultExport(
     length = token.end;
   }
   const keywords = words.slice(2, -1).join(" ");
-  replaceInPlace(
-    edited,
-    start,
-    start + length,
-    isDeclaration ? `${keywords} ${DEFAULT_EXPORT}` : `let ${DEFAULT_EXPORT} =`,
-  );
+  const named = isDeclaration ? `${keywords} ${DEFAULT_EXPORT}` : `let ${DEFAULT_EXPORT} =`;
+  return replacedInPlace(source, start, start + length, named);
 }
 
 /** Pads the new text with spaces, and keeps the line breaks of the old text. */
-function replaceInPlace(edited: MagicString, start: number, end: number, text: string): void {
-  const blank = edited.original.slice(start, end).replace(/./g, " ");
-  edited.update(
-    start,
-    end,
-    blank.replace(/^ */, (line) => text.padEnd(line.length)),
-  );
+function replacedInPlace(source: string, start: number, end: number, text: string): string {
+  const blank = source.slice(start, end).replace(/./g, " ");
+  return source.slice(0, start) + blank.replace(/^ */, (line) => text.padEnd(line.length)) + source.slice(end);
 }
