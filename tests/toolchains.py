@@ -15,9 +15,9 @@ REQUIRED = "TRINAMO_REQUIRE_TOOLCHAINS"
 
 # The programs of each toolchain, the command that prints its version, and the lowest version that the examples work with.
 TOOLCHAINS = {
-    "node": (("node", "npm"), ("node", "--version"), (20, 19)),
-    "java": (("javac", "mvn"), ("javac", "-version"), (17, 0)),
-    "go": (("go",), ("go", "version"), (1, 25)),
+    "node": (("node", "npm"), ("node", "--version"), (26, 0)),
+    "java": (("javac", "mvn"), ("javac", "-version"), (25, 0)),
+    "go": (("go",), ("go", "version"), (1, 27)),
     "shellcheck": (("shellcheck",), ("shellcheck", "--version"), (0, 9)),
 }
 # Compiling the SDKs well would take longer than all that they do here. With the same flags, all tests share

@@ -11,7 +11,9 @@ pytestmark = [pytest.mark.slow, needs("node")]
 
 def test_the_requests_to_a_nest_application_are_repeated(workspace):
     project = Project(workspace, PROJECT.with_name("nest"))
-    output = chaos(project, "jest", "--chaos-only=race", "--chaos-runs=2", status=1)
+    flags = ("--chaos-only=race", "--chaos-runs=2")
+    # NestJS has only ES modules, which Jest loads only with this option.
+    output = chaos(project, "jest", *flags, status=1, NODE_OPTIONS="--experimental-vm-modules")
     assert {line: each["ruleId"] for line, each in findings(project).items()} == marked(project, "race"), (
         output
     )

@@ -16,7 +16,7 @@ EXAMPLE = ROOT / "docs/examples/javascript"
 PROJECT = Path(__file__).parent / "project"
 SOURCE = "source/client/javascript"
 SECONDS_MAX = 600
-# To renew the lock, run `npm update --package-lock-only` there. Fastify stays at 4: Jest cannot load a dependency of version 5.
+# To renew the lock, run `npm update --package-lock-only` there.
 LIBRARIES = Path(__file__).parent / "libraries"
 
 

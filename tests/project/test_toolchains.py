@@ -25,7 +25,7 @@ def test_a_missing_toolchain_skips_a_test_but_fails_it_in_ci(programs, monkeypat
 
 
 @pytest.mark.parametrize(
-    ("version", "problem"), [("1.9.2", "go 1.25 or newer is not installed"), ("1.25.0", None)]
+    ("version", "problem"), [("1.9.2", "go 1.27 or newer is not installed"), ("1.27.0", None)]
 )
 def test_an_old_toolchain_counts_as_missing(programs, version, problem):
     (programs / "go").write_text(f"#!/bin/sh\necho go version go{version} linux/amd64\n")

@@ -113,7 +113,7 @@ export class Functions {
     const onSocket = (socket: Socket) => {
       polling.socket = this.#test !== undefined ? socket : socket.unref(); // some runners end when the event loop is empty
     };
-    for (let ended = {}; ; ) {
+    for (let ended = {}; ;) {
       const { running, request_id, event } = await this.sandbox.send<Next>(
         "POST",
         `${pathOf(polling)}/next`,

@@ -17,7 +17,7 @@ function load() {
     }
     if (isTypeScript) return require(path);
   }
-  return import(pathToFileURL(path)); // a newer Node.js reads TypeScript itself
+  return import(pathToFileURL(path)); // Node.js reads TypeScript itself
 }
 
 function compile(module, file) {

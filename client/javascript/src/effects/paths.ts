@@ -32,11 +32,6 @@ export function isFile(path: string): boolean {
   return !!tryRead(() => statSync(path).isFile());
 }
 
-/** mock-fs replaces the layer below `node:fs`. The first test avoids the deprecated `process.binding`. */
-export function areMocked(): boolean {
-  return !exists(__filename) && !!tryRead(() => Reflect.get(process, "binding")("fs")._mockedBinding);
-}
-
 /** Resolves the symbolic links in the part of a path that exists. */
 export function followed(path: string): string {
   return tryRead(() => realpath(path)) ?? withFollowedFolder(path);

@@ -5,14 +5,6 @@ import { pathToFileURL } from "node:url";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { shared } from "../routing/shared.js";
 
-/** Since Node.js 22. */
-interface NewerModule {
-  registerHooks?(hooks: { load(url: string, context: object, next: NextLoad): LoadFnOutput }): void;
-}
-type NextLoad = (url: string, context: object) => LoadFnOutput;
-
-const { registerHooks } = Module as NewerModule;
-
 /** Only the hidden execution loads the parser. */
 let instrumenting: typeof import("../chaos/instrument.js");
 let warn = (warning: string) => shared.file?.warn(warning);
@@ -23,9 +15,9 @@ export function prepareLoaders(): void {
   // Node.js fails on CommonJS modules if it has both kinds of hooks, and compilers such as tsx use the older kind.
   const flags = `${process.execArgv.join(" ")} ${process.env.NODE_OPTIONS}`;
   const isOnlyHook = flags.match(/--(import|(experimental-)?loader)\b/g)?.length === 1;
-  if (registerHooks && isOnlyHook) {
+  if (isOnlyHook) {
     instrumenting = require("../chaos/instrument.js");
-    registerHooks({ load: (url, context, next) => instrumented(url, next(url, context)) });
+    Module.registerHooks({ load: (url, context, next) => instrumented(url, next(url, context)) });
     return;
   }
   const { port1, port2 } = new MessageChannel();

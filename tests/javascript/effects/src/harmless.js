@@ -26,11 +26,6 @@ export async function withMockedFiles() {
   await db.update(increment("a")); // twice
 }
 
-export async function withVirtualFiles() {
-  fs.writeFileSync("virtual/draft.txt", "");
-  await db.update(increment("a")); // twice
-}
-
 export async function withVariable() {
   if (process.env.STAGE === "before") await db.update(increment("a")); // twice
   process.env.STAGE = "after";

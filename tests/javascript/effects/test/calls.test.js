@@ -2,7 +2,6 @@ import assert from "node:assert";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import mockFs from "mock-fs";
 import * as effects from "../src/effects.js";
 import * as harmless from "../src/harmless.js";
 import { createOutbox } from "../src/outbox.js";
@@ -19,11 +18,6 @@ describe("calls", () => {
     const { rmSync } = fs;
     fs.rmSync = () => {};
     await harmless.withMockedFiles().finally(() => Object.assign(fs, { rmSync }));
-  });
-
-  it("uses mock-fs", async () => {
-    mockFs({ virtual: {} });
-    await harmless.withVirtualFiles().finally(mockFs.restore);
   });
 
   it("sets a variable", async () => {

@@ -1,4 +1,4 @@
-// Only for Vitest and Jest.
+// Only for Vitest and Jest. Jest gets nock 14, which mocks `http` and `fetch`. Later versions mock sockets.
 import fs from "node:fs";
 import nock from "nock";
 import { withMockedHttp } from "../src/harmless.js";

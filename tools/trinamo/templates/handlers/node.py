@@ -38,7 +38,7 @@ def find_named(path: Path) -> NodeModule | None:
 def node_for(flag: str, module: NodeModule) -> str:
     """Return the path of `node`. Raises `ValueError` if it is missing, or if the module needs a missing esbuild."""
     if (node := shutil.which("node")) is None:
-        raise ValueError(f"{flag}: {module.file} needs `node` on the PATH; install Node.js 20 or newer")
+        raise ValueError(f"{flag}: {module.file} needs `node` on the PATH; install Node.js")
     folders = [each / "node_modules" for each in module.file.parents]
     folders += map(Path, filter(None, os.environ.get("NODE_PATH", "").split(os.pathsep)))
     if module.needs_bundle and not any(os.path.isdir(each / "esbuild") for each in folders):
