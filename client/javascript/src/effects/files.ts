@@ -27,6 +27,8 @@ const LOG = /\.log(\.[\d-]+)?$/;
 const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_APPEND, O_EXCL } = fs.constants;
 const { openSync } = fs;
 let sinkDescriptor: number | undefined;
+let isInWatchedCall = false;
+const judgedJobs = new WeakSet<object>();
 
 /** What a write does to the content that a file has. */
 type Mode = "appends" | "replaces" | "edits";
@@ -61,14 +63,23 @@ export function watchFileBinding(binding: object): void {
     readFileUtf8: ([path, flags]) => openingOf(path, flags),
     writeFileUtf8: ([path, , flags]) => openingOf(path, flags),
     openFileHandle: ([path, flags]) => openingOf(path, flags),
+    ReadFileJob: ([path, flags]) => openingOf(path, flags),
+    WriteFileJob: ([path, flags]) => openingOf(path, flags),
     mkdir: ([path]) => folderCreationOf(path),
   };
+  // The callback form of `writeFile` has kept the class of its job, so its path stays unknown.
+  intercept(Reflect.get(binding, "WriteFileJob")?.prototype ?? {}, "run", (proceed, args, job) => {
+    const isJudged = isInWatchedCall || judgedJobs.has(job as object);
+    return (isJudged ? undefined : notice({ text: "writes to a file" })) ?? proceed(args);
+  });
   for (const [name, useOf] of Object.entries(uses)) {
     intercept(binding, name, (proceed, args) => {
       const use = useOf(args);
-      if (isDropped(use)) return name === "mkdir" ? undefined : proceed([SINK, ...args.slice(1)]);
-      if (use) permit(use);
-      return proceed(args);
+      if (isDropped(use) && name === "mkdir") return undefined;
+      if (use && !isDropped(use)) permit(use);
+      const result = proceed(isDropped(use) ? [SINK, ...args.slice(1)] : args);
+      if (name === "WriteFileJob") judgedJobs.add(result as object);
+      return result;
     });
   }
 }
@@ -102,7 +113,12 @@ function watch(
     if (!permitted) return void Promise.resolve(error ?? null).then(callback);
     const done = (failure: unknown, result: unknown) =>
       failure ? callback(failure) : callback(failure, finish(result, permitted));
-    return proceed(onDone ? permitted.map((each) => (each === callback ? done : each)) : permitted);
+    isInWatchedCall = true;
+    try {
+      return proceed(onDone ? permitted.map((each) => (each === callback ? done : each)) : permitted);
+    } finally {
+      isInWatchedCall = false;
+    }
   });
   intercept(fs.promises, name, (proceed, args) => {
     const { error, permitted } = judge(args);
@@ -131,7 +147,7 @@ function changeOf(verb: string, file: unknown, mode: Mode = "edits"): Use | unde
   const isLog = verb === "writes to" && LOG.test(path) && !paths.isTemporary(real);
   if (CREATING.includes(verb) && !isAppend && !isLog) claimScratch(real, mode === "replaces");
   const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
-  if ((isTemporary && !mayLock) || paths.areMocked()) return undefined;
+  if (isTemporary && !mayLock) return undefined;
   const change = verb === "deletes" ? { deletes: real } : { writes: real };
   return { text: `${verb} ${paths.shown(real)}`, isTemporary, isLog, mayLock, ...change };
 }
