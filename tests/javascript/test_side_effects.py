@@ -129,10 +129,18 @@ def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace,
     assert sorted(skipped_calls(output)) == sorted(named), output
 
     harmless = ["besideEffects", "withOwnFiles", "withMockedFiles", "withVariable", "withQueue"]
-    harmless.append("withVirtualFiles")
     assert confirmed(output) == set(map(bug_in, harmless + ["withMockedHttp"] * has_spies)), output
     assert "in 1 extra execution" in output
     assert "chaos execution 1 exited" not in output
+
+
+def test_a_mocked_socket_may_name_aws_and_its_real_traffic_is_still_an_effect(workspace):
+    flags = ("--chaos", "-v", "--chaos-only", "lost_answer")
+    output, marks = run(workspace, "vitest", ["nock"], *flags)
+    assert "5 passed" in output
+    ways = "request", "pooled", "openSocket"
+    assert [marks[f"usual-{way}"] for way in ways] == [1, 1, 1], output
+    assert [effect for *_, effect in skipped_calls(output)] == [EFFECTS[way] for way in ways], output
 
 
 def test_a_rerun_of_a_whole_test_is_stopped_before_an_effect(workspace):
@@ -222,7 +230,9 @@ def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(wor
     output = project.run(
         "trinamo", "run", "--chaos", "-v", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
-    assert (project.folder / "journal.txt").read_text().split() == ["file", "promise", "child"], output
+    assert (project.folder / "journal.txt").read_text().split() == ["file", "promise", "callback", "child"], (
+        output
+    )
     assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output
     assert (project.temporary / "state.txt").read_text() == "old changed"
     assert (project.temporary / "last-error.txt").read_text() == "old"

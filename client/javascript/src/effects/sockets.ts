@@ -1,18 +1,16 @@
-/** Notices connections, and traffic on sockets that are already open. Libraries that mock HTTP never get this far. */
+/** Notices connections, and traffic on sockets that are already open. */
 
 import dgram from "node:dgram";
 import http2 from "node:http2";
 import net from "node:net";
 import { type Callable, intercept } from "../chaos/intercept.js";
-import { type Address, addressIn, failingWith, isBlocked } from "../routing/network.js";
+import { type Address, addressIn, failingWith, isBlocked, isMocked } from "../routing/network.js";
 import { shared } from "../routing/shared.js";
 import { shown } from "./paths.js";
 import { notice, permit, type Use } from "./uses.js";
 
 interface Socket extends net.Socket {
   _handle?: { fd?: number } | null;
-  /** The server that has accepted it. */
-  server?: unknown;
   /** Set for stdout and stderr. */
   _isStdio?: boolean;
 }
@@ -21,6 +19,11 @@ const LOOPBACK = /^(localhost|\[?::1?\]?|0\.0\.0\.0|(::ffff:)?127(\.\d+){3})$/i;
 
 /** Null stands for a socket that will never connect. */
 const addresses = new WeakMap<object, Address | null>();
+/**
+ * The line that has opened each mocked socket, by the socket's handle. If no mock fits a request, the socket gets another
+ * handle, and the real connection counts as an effect of that line. So only that line's writes can be left out.
+ */
+const openersOfMocks = new WeakMap<object, string>();
 
 export function watchSockets(): void {
   const servers = new Set<net.Server>();
@@ -30,13 +33,16 @@ export function watchSockets(): void {
     if (!servers.has(server)) servers.add(server.once("close", () => servers.delete(server)));
     return proceed(args);
   });
-  intercept(net.Socket.prototype, "connect", (proceed, args, socket) => {
+  intercept(net.Socket.prototype, "connect", (proceed, args, self) => {
+    const socket = self as Socket;
     const address = addressIn(args);
-    const use = isBlocked(address) ? undefined : useOf("connects to", address);
+    const use = isBlocked(address) || isMocked(socket) ? undefined : useOf("connects to", address);
     const error = use && notice(use);
-    addresses.set(socket as Socket, error || isBlocked(address) ? null : address);
+    addresses.set(socket, error || isBlocked(address) ? null : address);
     // Node.js does not look up an IP address, so the socket gets a name.
-    return proceed(error ? [{ host: "blocked.invalid", port: 1, lookup: failingWith(error) }] : args);
+    const result = proceed(error ? [{ host: "blocked.invalid", port: 1, lookup: failingWith(error) }] : args);
+    if (isMocked(socket) && socket._handle) openersOfMocks.set(socket._handle, presentLine());
+    return result;
   });
   for (const name of ["write", "end"]) intercept(net.Socket.prototype, name, beforeWrite);
   intercept(dgram.Socket.prototype, "send", beforeDatagram);
@@ -56,10 +62,16 @@ function beforeWrite(proceed: (args: unknown[]) => unknown, args: unknown[], sel
 function trafficOf(socket: Socket): Use | undefined {
   const isOutput = socket._isStdio || [1, 2].includes(socket._handle?.fd ?? -1);
   if (isOutput || socket.server || !socket._handle) return undefined;
+  if (openersOfMocks.has(socket._handle) && openersOfMocks.get(socket._handle) === presentLine()) return undefined;
   const known = addresses.get(socket);
   if (known !== undefined) return known ? useOf("sends to", known) : undefined;
   const { remoteAddress: host, remotePort: port } = socket;
   return host ? useOf("sends to", { host, port }) : { text: "writes to a pipe" };
+}
+
+function presentLine(): string {
+  const [site] = shared.causes?.present().sites ?? [];
+  return `${site?.getFileName()}:${site?.getLineNumber()}`;
 }
 
 /** Returns undefined for Trinamo's own traffic. */

@@ -53,15 +53,26 @@ function redirected(request: typeof http.request): typeof http.request {
   };
 }
 
-/** All clients end here, also `fetch` and HTTP/2. Libraries that mock HTTP do not, so they keep working. */
+/** All clients end here, also `fetch` and HTTP/2. Mocked requests pass, because they connect to nothing. */
 function guarded(connect: net.Socket["connect"]): net.Socket["connect"] {
   return function (this: net.Socket, ...args: unknown[]) {
     if (shared.file) shared.file.sandbox.isUsed = true;
     const { host, port } = addressIn(args);
-    const refusal = refusalOf({ host, port });
+    const refusal = !isMocked(this) && refusalOf({ host, port });
     if (!refusal) return Reflect.apply(connect, this, args);
     return Reflect.apply(connect, this, [{ host, port, lookup: failingWith(new Error(`trinamo: ${refusal}`)) }]);
   };
+}
+
+/**
+ * nock and MSW replace the `connect` of a socket, and mark it. If no mock fits, they connect another socket,
+ * which has only the mark, and move its handle to the first one.
+ */
+export function isMocked(socket: object): boolean {
+  return (
+    Object.hasOwn(socket, "connect") &&
+    Object.getOwnPropertySymbols(socket).some((symbol) => symbol.description === "kPatched")
+  );
 }
 
 function refusalOf({ host = "", port }: Address): string | undefined {
