@@ -263,6 +263,13 @@ def correct_unique_item():
     return item
 
 
+def correct_checked_item():
+    items = table.query(IndexName="by-id", KeyConditionExpression=Key("id").eq("f1"))["Items"]
+    if len(items) != 1:
+        raise LookupError(f"expected one file, but found {len(items)}")
+    return items[0]
+
+
 def correct_whole_key():
     return table.query(KeyConditionExpression=Key("pk").eq("box") & Key("sk").eq("file#f1"), **SEALED)["Items"]
 

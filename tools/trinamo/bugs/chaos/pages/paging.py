@@ -213,7 +213,9 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
             return False
         collects_less = split_run.result.state_changes < whole_run.result.state_changes
         does_less = _work(split_run) < _work(whole_run) or collects_less
-        if does_less or (yield from call.compare(split, whole)):
+        # The text of an error may count the items, as in "too many values to unpack (expected 1, got 100)".
+        raises_alike = bool(split_run.result.error) and split_run.result.ends_like(whole_run.result)
+        if does_less or (not raises_alike and (yield from call.compare(split, whole))):
             return True
     # Its requests may fail for items that do not exist. So it is enough that it sends them.
     return is_unclear and (yield from acts_on_each_item(call, read))
