@@ -35,7 +35,7 @@ def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache
     write(tmp_path, FILES)
     without_plugins = "-pno:trio", "-pno:anyio", "-pno:xdist"
     depot = run(tmp_path, "--trinamo", "--dynamodb-chaos-only=race", "-W", "ignore", "-v", *without_plugins)
-    assert ("pytest-7.4.4" in depot.output) == (versions == "oldest")
+    assert ("pytest 7.4.4" in python_run(tmp_path, "-m", "pytest", "--version")) == (versions == "oldest")
     marked = {line for line in FILES["depot.py"].splitlines() if line.endswith("# race")}
     assert {each.code for each in depot.findings if each.confirmed} == marked, depot.output
     assert "LookupError: its own failure" in depot.output
