@@ -5,6 +5,7 @@ A crash of the trigger is that of its process: the next one continues from the t
 was written before the crash may become visible only after the restart, so records may be delivered again.
 """
 
+import math
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, ClassVar, Final
@@ -76,12 +77,14 @@ class Trigger(Workload):
         wrong: list[str] = ["the deliveries were not checked"]
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._run_trigger)
-            begin = self.context.now()
+            begin, fewest = self.context.now(), math.inf
             while self.context.now() - begin < WITHIN_S:
                 await self.context.sleep(5 * POLL_S)
                 wrong = await self.deliveries.violations(self.records)
                 if not wrong:
                     break
+                if len(wrong) < fewest:  # each skip takes a while, so a long backlog needs longer
+                    begin, fewest = self.context.now(), len(wrong)
             nursery.cancel_scope.cancel()
         return self._operator.violations + wrong
 
