@@ -73,6 +73,7 @@ def test_a_number_in_quotes_does_not_widen_the_filter():
         (["trades", "SET a = :v", "--filter", "qty = 2"], 2, "write the value itself"),
         (["trades", "SET a = 1", "--filter", "#s = 2"], 2, "write the name itself"),
         (["trades", "SET a = 1", "--filter", "qty ="], 2, "filter is invalid"),
+        (["trades", "SET a = 1", "--filter", ""], 2, "filter is invalid"),
         (["trades", "SET a = 1", "--filter", ""], 2, "can not be empty. Nothing was written"),
         (["trades", "SET a = 1", "--filter", "qty = 1e999"], 2, "filter is invalid"),
         (["trades", "REMOVE state", "--filter", "state <> paid"], 1, "put strings in quotes"),

@@ -192,6 +192,7 @@ def test_a_failed_guard_names_missing_quotes_only_if_the_item_suggests_them():
     assert "quotes" in transact({"check": "books", "key": {"id": "a"}, "if": "owner <> zoe"}).stderr
     assert "quotes" in error_of("item", "update", "books", KEY, "SET owner = ann", status=1)
     assert "quotes" not in error_of("item", "update", "books", KEY, "SET n = n + 1", status=1)
+    assert "in lowercase" in error_of("item", "update", "books", KEY, "SET lent = True", status=1)
 
 
 @pytest.mark.parametrize("command", [("scan", "books"), ("query", "books", "id = 'a'")])
