@@ -16,7 +16,6 @@ os.fork = None
 """
 
 
-@pytest.mark.soak_cases("switch")
 @pytest.mark.parametrize(
     ("conftest", "options"),
     [("", []), (AS_ON_MACOS, []), (AS_ON_MACOS, ["--trinamo"])],

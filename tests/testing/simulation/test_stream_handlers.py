@@ -204,10 +204,15 @@ def test_a_trigger_of_another_cluster_is_named_as_the_cause():
             assert "uses a trigger of another cluster at " in fails(use, SimulationStopped)
         assert "belongs to another cluster" in passes(test, runs=1)
         assert "belongs to another cluster" in fails(lambda sim: (test(sim), read("counter")["n"]), TypeError)
-        assert "waits for another cluster" in fails(
-            lambda sim: [other.reset() for _ in range(100)], SimulationStopped
-        )
     assert "another cluster" not in passes(test, runs=1)
+
+
+@pytest.mark.slow
+def test_a_call_of_another_cluster_stops_the_run_before_it_has_an_effect():
+    with cluster_in_thread() as other:
+        for use in (lambda sim: other.faults.add("throttle"), lambda sim: other.reset()):
+            assert "uses another cluster at " in fails(use, SimulationStopped)
+            assert other.faults.show() == []
 
 
 @pytest.mark.slow

@@ -62,7 +62,7 @@ class FixtureSettings:
         # Watch only the project's fixtures that may have the cluster. A wide one gets it through one of WIDE_FIXTURES.
         is_wide = fixturedef.scope != "function"
         matters = (
-            not WIDE_FIXTURES.isdisjoint(request.fixturenames) if is_wide else is_simulated(request.node)
+            not WIDE_FIXTURES.isdisjoint(request.fixturenames) if is_wide else _precedes_runs(request.node)
         )
         if not (matters and fixturedef.argnames) or fixturedef.argname in FIXTURES:
             return (yield)
@@ -150,6 +150,15 @@ class FixtureSettings:
         from trinamo.testing.pytest_hooks.cluster_state import faults_and_clock
 
         return faults_and_clock(self._shared.cluster)
+
+
+def _precedes_runs(item: pytest.Item) -> bool:
+    """Whether a fixture is being set up for a simulated test, but not inside a run, where nothing may call the cluster."""
+    if not is_simulated(item):
+        return False
+    from trinamo.testing.simulation.requests.routing import is_simulating
+
+    return not is_simulating()
 
 
 def _methods(names: set[str]) -> set[Setting]:

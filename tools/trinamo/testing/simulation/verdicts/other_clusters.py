@@ -1,11 +1,12 @@
 """Names the cause when a simulated test uses a cluster that runs outside the simulation, such as `dynamodb_cluster`.
 
-Such a cluster has its own thread, clock and tables. So a test that waits for it looks like a deadlock, and its triggers never
-see the simulation's writes. The messages here say that, and what to use instead.
+Such a cluster has its own thread, clock and tables. Its answer would race with the run, and its triggers never see the
+simulation's writes. So a call of it stops the run, with a message that says what to use instead.
 """
 
 import sys
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import Function, Patches
@@ -16,38 +17,42 @@ from trinamo.testing.simulation.virtual.threads import current_thread
 _ADVICE: Final = (
     "That cluster sees no write of the simulation, so call sim.trigger(table, handler) in the test."
 )
-_TRIGGER_METHODS: Final = (
-    ("trinamo.testing.threaded", "ThreadCluster", "trigger"),
-    ("trinamo.testing.threaded", "ThreadTrigger", "caught_up"),
-    ("trinamo.testing.embedded.bridged", "BridgedCluster", "trigger"),
-    ("trinamo.testing.embedded.bridged", "BridgedTrigger", "caught_up"),
-    ("trinamo.testing.clusters.running", "RunningCluster", "trigger"),
+_TRIGGER: Final = ("uses a trigger of another cluster", _ADVICE)
+_CLUSTER: Final = (
+    "uses another cluster",
+    "That cluster runs outside the simulation. Use an SDK for the tables, time.sleep for the clock, and faults= for faults.",
+)
+_GUARDED: Final = (
+    ("trinamo.testing.threaded", "ThreadCluster", "trigger", _TRIGGER),
+    ("trinamo.testing.threaded", "ThreadTrigger", "caught_up", _TRIGGER),
+    ("trinamo.testing.embedded.bridged", "BridgedCluster", "trigger", _TRIGGER),
+    ("trinamo.testing.embedded.bridged", "BridgedTrigger", "caught_up", _TRIGGER),
+    ("trinamo.testing.clusters.running", "RunningCluster", "trigger", _TRIGGER),
+    *(
+        ("trinamo.testing.embedded.thread", "ClusterThread", method, _CLUSTER)
+        for method in ("start", "stop", "call", "wait", "run", "submit")
+    ),
 )
 
 
 def _install(patches: Patches) -> None:
-    for module, owner, method in _TRIGGER_METHODS:
+    for module, owner, method, message in _GUARDED:
         if module in sys.modules:
-            patches.wrap(getattr(sys.modules[module], owner), method, _use_trigger)
+            patches.wrap(getattr(sys.modules[module], owner), method, partial(_guard, message))
 
 
-def _use_trigger(original: Function, *arguments: Any, **named: Any) -> Any:
+def _guard(message: tuple[str, str], original: Function, /, *arguments: Any, **named: Any) -> Any:
     __tracebackhide__ = True
     if (thread := current_thread()) is not None:
-        thread.stop("uses a trigger of another cluster", _ADVICE)
+        thread.stop(*message)
     return original(*arguments, **named)
 
 
-TRIGGER_GUARD: Final = Patches(_install)
-"""While applied, it stops a run that calls one of `_TRIGGER_METHODS`. A module that is not imported needs no patch."""
+CLUSTER_GUARD: Final = Patches(_install)
+"""While applied, it stops a run that calls one of `_GUARDED`. A module that is not imported needs no patch."""
 
 
 def explain_deadlock(world: VirtualWorld) -> str:
-    if place := world.place_of_call_to("trinamo.testing.embedded.thread"):
-        return (
-            f"{place} waits for another cluster, which runs outside the simulation. "
-            "Use an SDK for the tables, time.sleep for the clock, and faults= for faults."
-        )
     text = f"deadlock: every thread waits\n{world.describe_blocked()}"
     if older := [each for each in project_threads() if not world.has_thread(each)]:
         text += (
