@@ -1,5 +1,6 @@
 """A real file system that is too small: deletes free its space, and writes resume without a restart."""
 
+import os
 import random
 import shutil
 import subprocess
@@ -145,6 +146,13 @@ def test_after_the_last_byte_was_taken_a_little_space_is_enough_to_delete(disk):
 
             wait_until(has_failed, "a log writer fails", SECONDS_MAX)
             other.truncate(other.tell() - DISK_SIZE // 8)
-        wait_until(lambda: not error_of(client.delete_table, TableName="large"), "it is deleted", SECONDS_MAX)
-        left = DISK_SIZE - (disk.outside / "other").stat().st_size
-        wait_for_writes(server, disk, left * 3 // 4)
+
+        def is_deleted():
+            # A call that got a server error may still take effect, and then no later one succeeds.
+            return "ResourceNotFound" in (error_of(client.delete_table, TableName="large") or "")
+
+        wait_until(is_deleted, "it is deleted", SECONDS_MAX)
+        # Writes need the reserve, a quarter of the disk. The other file can be so large that even empty stores reach into it.
+        taken = min((disk.outside / "other").stat().st_size, DISK_SIZE * 3 // 4 - (2 << 20))
+        os.truncate(disk.outside / "other", taken)
+        wait_for_writes(server, disk, (DISK_SIZE - taken) * 3 // 4)
