@@ -46,6 +46,9 @@ def test_scans_read_their_moment_while_rows_change_between_their_steps(seed):
 
 def memory_growth(work):
     """Count only what this file's calls allocate. The thread of a shared cluster allocates too."""
+    # Python keeps freed tuples for reuse, and they would count as growth. So fill its lists before tracing.
+    spare = [(number,) * size for size in (2, 3) for number in range(2_000)]
+    spare.clear()
     tracemalloc.start(12)
     try:
         work()
