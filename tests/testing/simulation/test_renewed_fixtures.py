@@ -45,6 +45,25 @@ def test_fixtures_that_depend_on_their_order_or_their_thread(tmp_path):
     assert "fixture _daemon cannot be simulated, so it takes no part: ValueError: signal only" in output
 
 
+AFTER_A_CLUSTER = """
+from renewed_project import SEATS, book, portal, session, simulate
+
+def test_another(dynamodb_cluster):
+    pass
+
+@simulate(tables=[SEATS], runs=2)
+def test_it(sim, portal):
+    sim.together(lambda: portal.call(book, session.resource("dynamodb").Table("seats")))
+"""
+
+
+def test_a_socket_of_the_shared_cluster_keeps_no_fixture_outside(tmp_path):
+    shutil.copy(HERE / "renewed_project.py", tmp_path)
+    (tmp_path / "test_it.py").write_text(AFTER_A_CLUSTER)
+    _, output = run_pytest(tmp_path, "--trinamo", AWS_ENDPOINT_URL="")
+    assert "2 passed in" in output, output
+
+
 FAILING = """
 from renewed_project import book, created, mock_aws, portal, pytest, seats, simulate, start_blocking_portal
 
