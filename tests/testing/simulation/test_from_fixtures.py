@@ -77,7 +77,7 @@ def test_faults_and_triggers_on_the_tables_of_fixtures(tmp_path):
 
 IN_TWO_REGIONS = f"""
 import boto3, pytest
-from trinamo.testing import simulate
+from trinamo.testing import SimulationStopped, simulate
 
 @pytest.fixture
 def items(dynamodb_cluster):
@@ -91,6 +91,20 @@ def items(dynamodb_cluster):
 def test_it(sim, items):
     assert items.scan()["Items"] == [dict(id="us-east-1")]
     sim.together(lambda: items.put_item(Item=dict(id="new")))
+
+@pytest.mark.xfail(raises=SimulationStopped, strict=True)
+@pytest.mark.parametrize(
+    "use",
+    [
+        lambda cluster: cluster.reset(),
+        lambda cluster: cluster.faults.add("throttle"),
+        lambda cluster: cluster.request("ListTables", dict()),
+        lambda cluster: cluster.load({OTHER}),
+    ],
+)
+@simulate(runs=1)
+def test_a_call_of_the_server(sim, items, dynamodb_cluster, use):
+    use(dynamodb_cluster)
 """
 
 
@@ -100,5 +114,5 @@ def test_the_tables_of_fixtures_on_a_running_server(tmp_path):
         _, output = run_pytest(
             tmp_path, "--trinamo", f"-odynamodb_endpoint={server.url}", DEFAULT_ACCOUNT, AWS_ENDPOINT_URL=""
         )
-    assert "1 passed in" in output, output
+    assert "1 passed, 4 xfailed in" in output, output
     assert "the fixtures have several tables named items" in output

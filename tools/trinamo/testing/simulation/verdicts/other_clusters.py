@@ -28,6 +28,8 @@ _GUARDED: Final = (
     ("trinamo.testing.embedded.bridged", "BridgedCluster", "trigger", _TRIGGER),
     ("trinamo.testing.embedded.bridged", "BridgedTrigger", "caught_up", _TRIGGER),
     ("trinamo.testing.clusters.running", "RunningCluster", "trigger", _TRIGGER),
+    ("trinamo.testing.clusters.running", "RunningCluster", "_client", _CLUSTER),
+    ("trinamo.testing.clusters.running", "RunningCluster", "_load", _CLUSTER),
     *(
         ("trinamo.testing.embedded.thread", "ClusterThread", method, _CLUSTER)
         for method in ("start", "stop", "call", "wait", "run", "submit")
