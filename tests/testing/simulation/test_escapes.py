@@ -16,7 +16,7 @@ from botocore.exceptions import ClientError
 
 from testing.simulation.support import ITEMS, NOWHERE, add, passes, read
 from trinamo.client import Credentials, connect
-from trinamo.testing.simulation.fixtures.threads import project_threads
+from trinamo.testing.simulation.older_threads import project_threads
 from trinamo.testing.simulation.virtual import SimulationStopped, VirtualWorld
 
 REQUESTS = {

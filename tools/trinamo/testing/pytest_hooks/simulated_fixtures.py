@@ -30,7 +30,7 @@ from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES
 from trinamo.testing.pytest_hooks.marks import BLOCK_FIXTURE
 from trinamo.testing.shared.options import SIMULATED
 from trinamo.testing.side_effects.moto_state import MotoState
-from trinamo.testing.simulation.fixtures.threads import project_threads
+from trinamo.testing.simulation.older_threads import project_threads
 from trinamo.testing.simulation.reports.progress import is_timeout
 from trinamo.testing.simulation.runner import TestFixtures, current_runner
 from trinamo.testing.simulation.virtual import SimulationStopped

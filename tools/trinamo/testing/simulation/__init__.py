@@ -23,6 +23,7 @@ A *notice* is a line of the report that changes no result, such as a hint that s
     decorator, options, sim   the public interface: the decorator, its arguments, and what a test sees
     session, runner           all runs of one test; what they need from pytest or another runner
     runs, fixtures/           the state with which each run starts
+    older_threads             the threads that run outside the simulation
     plans, records            what a run is to do, with its replay token; what it has done
     driver, timers            one run: gives turns to the world's threads and the nodes, and moves the time
     cluster                   the nodes of one run

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import Function, Patches
-from trinamo.testing.simulation.fixtures.threads import described, project_threads
+from trinamo.testing.simulation.older_threads import described, project_threads
 from trinamo.testing.simulation.virtual import VirtualWorld
 from trinamo.testing.simulation.virtual.threads import current_thread
 
