@@ -103,6 +103,10 @@ def test_an_older_thread(sim, seats, old_portal):
     seats.scan()
     sim.together(lambda: old_portal.call(threading.Event().wait, 2))
 
+@simulate(fixtures=False)
+def test_a_thread_that_is_kept_outside(sim, portal):
+    threading.Event().wait()
+
 import threading
 """
 
@@ -111,9 +115,11 @@ def test_what_fails_says_why(tmp_path):
     shutil.copy(HERE / "renewed_project.py", tmp_path)
     (tmp_path / "test_it.py").write_text(FAILING)
     _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
-    assert "4 failed in" in output, output
+    assert "5 failed in" in output, output
     assert "the fixture once has failed when it was set up again" in output
     assert "ValueError: of the teardown" in output
     assert "The cause may be a thread of the session fixture old_portal" in output
+    assert "a thread of the function fixture portal, which has started before the run" in output
+    assert output.count("Start it in the test, or in a function-scoped fixture") == 1
     _, again = run_pytest(tmp_path, *replay_commands(output)[0], AWS_ENDPOINT_URL="")
     assert "the replay failed with 1 fault" in again

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import Function, Patches
-from trinamo.testing.simulation.older_threads import described, project_threads
+from trinamo.testing.simulation.older_threads import described, is_of_function_fixture, project_threads
 from trinamo.testing.simulation.virtual import VirtualWorld
 from trinamo.testing.simulation.virtual.threads import current_thread
 
@@ -59,8 +59,10 @@ def explain_deadlock(world: VirtualWorld) -> str:
     if older := [each for each in project_threads() if not world.has_thread(each)]:
         text += (
             f"\nThe cause may be {' or '.join(dict.fromkeys(map(described, older[:3])))}, which has started before "
-            "the run and cannot take part. Start it in the test, or in a function-scoped fixture of pytest."
+            "the run and cannot take part."
         )
+        if not any(map(is_of_function_fixture, older)):
+            text += " Start it in the test, or in a function-scoped fixture of pytest."
     return text
 
 
