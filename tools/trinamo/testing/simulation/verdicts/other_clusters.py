@@ -28,7 +28,7 @@ _GUARDED: Final = (
     ("trinamo.testing.embedded.bridged", "BridgedCluster", "trigger", _TRIGGER),
     ("trinamo.testing.embedded.bridged", "BridgedTrigger", "caught_up", _TRIGGER),
     ("trinamo.testing.clusters.running", "RunningCluster", "trigger", _TRIGGER),
-    ("trinamo.testing.clusters.running", "RunningCluster", "_client", _CLUSTER),
+    ("trinamo.testing.clusters.running", "RunningCluster", "_control_client", _CLUSTER),
     ("trinamo.testing.clusters.running", "RunningCluster", "_load", _CLUSTER),
     *(
         ("trinamo.testing.embedded.thread", "ClusterThread", method, _CLUSTER)
