@@ -64,6 +64,24 @@ def test_a_socket_of_the_shared_cluster_keeps_no_fixture_outside(tmp_path):
     assert "2 passed in" in output, output
 
 
+DIFFERING = """
+import pathlib
+from renewed_project import _connected, listener, simulate
+
+@simulate(runs=3)
+def test_it(sim, _connected):
+    pathlib.Path("once").touch(exist_ok=False)
+"""
+
+
+def test_runs_that_differ_name_the_thread_that_stays_outside(tmp_path):
+    shutil.copy(HERE / "renewed_project.py", tmp_path)
+    (tmp_path / "test_it.py").write_text(DIFFERING)
+    _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
+    assert "the test is not deterministic" in output, output
+    assert "the thread of the fixture _connected cannot be simulated" in output
+
+
 FAILING = """
 from renewed_project import book, created, mock_aws, portal, pytest, seats, simulate, start_blocking_portal
 
