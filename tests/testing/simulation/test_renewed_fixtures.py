@@ -136,8 +136,10 @@ def test_what_fails_says_why(tmp_path):
     assert "5 failed in" in output, output
     assert "the fixture once has failed when it was set up again" in output
     assert "ValueError: of the teardown" in output
-    assert "The cause may be a thread of the session fixture old_portal" in output
-    assert "a thread of the function fixture portal, which has started before the run" in output
-    assert output.count("Start it in the test, or in a function-scoped fixture") == 1
+    outside = "which has started before the run and cannot take part."
+    advice = "Start it in the test, or in a function-scoped fixture of pytest."
+    assert f"The cause may be a thread of the session fixture old_portal, {outside} {advice}\n" in output
+    assert f"a thread of the function fixture portal, {outside}\n" in output
+    assert f"function fixture portal, {outside} {advice}" not in output
     _, again = run_pytest(tmp_path, *replay_commands(output)[0], AWS_ENDPOINT_URL="")
     assert "the replay failed with 1 fault" in again
