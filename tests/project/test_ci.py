@@ -23,7 +23,7 @@ def run_ci(folder, set_ups, *arguments, failing=None):
     scripts["bin/python3"] = PYTHON.format(version="3.99", status=0)
     for name in "check", "test", "test-last-docs":
         scripts[f"tools/{name}"] = (
-            f"echo ran {name} $1 in .venv$TRINAMO_VENV_SUFFIX; exit {int(name == failing)}"
+            f"echo $CI >>ci; echo ran {name} $1 in .venv$TRINAMO_VENV_SUFFIX; exit {int(name == failing)}"
         )
     for name in ".ci", "bin", "tools":
         (folder / name).mkdir()
@@ -54,6 +54,11 @@ def test_each_step_can_fail_the_run(tmp_path, step):
     status, lines = run_ci(tmp_path, {}, failing=step)
     assert status == 1
     assert f"tools/{step} FAILED" in lines[-1]
+
+
+def test_each_step_runs_as_on_a_ci_service(tmp_path):
+    run_ci(tmp_path, {})
+    assert (tmp_path / "ci").read_text(encoding="utf-8").splitlines() == ["true"] * 4
 
 
 def test_a_release_checks_the_source(tmp_path):
