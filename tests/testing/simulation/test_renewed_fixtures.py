@@ -141,5 +141,7 @@ def test_what_fails_says_why(tmp_path):
     assert f"The cause may be a thread of the session fixture old_portal, {outside} {advice}\n" in output
     assert f"a thread of the function fixture portal, {outside}\n" in output
     assert f"function fixture portal, {outside} {advice}" not in output
+    failures = output.partition("short test summary info")[0]  # with CI set, the summary repeats each message
+    assert failures.count("Start it in the test, or in a function-scoped fixture") == 1
     _, again = run_pytest(tmp_path, *replay_commands(output)[0], AWS_ENDPOINT_URL="")
     assert "the replay failed with 1 fault" in again
