@@ -91,6 +91,7 @@ FIXTURES: Final = {
     "format8-0.16.0": Fixture(8, True, ["--partitions", "2"], commit="b747a45b"),
     "format8-0.17.0": Fixture(8, True, ["--partitions", "2"], commit="b6307e09"),
     "format8-0.18.0": Fixture(8, True, ["--partitions", "2"], commit="c05f3524"),
+    "format8-0.19.0": Fixture(8, True, ["--partitions", "2"], commit="4401a464a"),
 }
 
 
