@@ -7,7 +7,7 @@ import tarfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-COMMIT = "c05f3524"  # 0.18.0
+COMMIT = "4401a464a"  # 0.19.0
 
 
 def _git_succeeds(*arguments: str) -> bool:

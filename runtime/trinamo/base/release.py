@@ -2,7 +2,7 @@
 
 from typing import Final
 
-RELEASE: Final = "0.19.0"
+RELEASE: Final = "0.20.0"
 """As in `pyproject.toml`. Reading the package's metadata would take 20 ms, and that of a checkout can be outdated."""
 UNNAMED: Final = "0.18.0 or earlier"
 """These releases do not say their version."""
