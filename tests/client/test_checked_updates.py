@@ -183,7 +183,7 @@ async def test_a_class_that_always_hashes_stores_no_plain_value(autojump_clock, 
         lambda: table.update(KEY, Set("pin", "4711"), into=cls),
         lambda: table.put({**KEY, "pin": "4711"}, into=cls),
     ):
-        with pytest.raises(NotAnAttribute, match="hashes each value"):
+        with pytest.raises(NotAnAttribute, match="changes each value"):
             await write()
     assert await table.get(KEY) == {**KEY, "pin": "earlier"}
 

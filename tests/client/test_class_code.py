@@ -22,6 +22,7 @@ from trinamo.client import (
     ConditionalCheckFailed,
     Delete,
     Index,
+    NotAnAttribute,
     OmitNone,
     Remove,
     Set,
@@ -68,8 +69,8 @@ def test_the_switch_decides_whether_a_class_changes_a_request(place, by_annotati
         table = await table_of(stage, by_annotation=by_annotation)
         await table.update(KEY, Set("code", "secret"), into=View)
         async with stage.db.transaction() as t:
-            t.update(table, KEY, Set("code", "secret"), Set("weight", 2), of=View)
-        assert await table.scan(consistent=True).all() == [{**item, "weight": 2}]
+            t.update(table, KEY, Set("code", "secret"), of=View)
+        assert await table.scan(consistent=True).all() == [item]
 
     place.run(scenario)
 
@@ -83,12 +84,17 @@ class Decoded(pydantic.BaseModel):
         return {"weight": str(item["weight"]).removesuffix(" g")}
 
 
-@pytest.mark.parametrize(
-    ("cls", "bound", "sent"), [(View, 5, {"N": "5"}), (View, 0, {"N": "0"}), (Decoded, 5, {"S": "5 g"})]
-)
-def test_a_serializer_is_used_only_if_the_class_can_read_its_output(cls, bound, sent):
-    request = ItemRequests("t").make(filter=Attr("weight") > bound, of=cls)
-    assert request["ExpressionAttributeValues"] == {":v0": sent}
+@pytest.mark.parametrize("bound", [5, 0])
+def test_a_serializer_whose_output_the_class_cannot_read_is_skipped_only_by_annotation(bound):
+    with pytest.raises(NotAnAttribute, match=r"^View.weight: the class cannot read.*by_annotation=True"):
+        ItemRequests("t").make(filter=Attr("weight") > bound, of=View)
+    request = ItemRequests("t", code="off").make(filter=Attr("weight") > bound, of=View)
+    assert request["ExpressionAttributeValues"] == {":v0": {"N": str(bound)}}
+
+
+def test_a_serializer_is_used_if_the_class_can_read_its_output():
+    request = ItemRequests("t").make(filter=Attr("weight") > 5, of=Decoded)
+    assert request["ExpressionAttributeValues"] == {":v0": {"S": "5 g"}}
 
 
 @everywhere

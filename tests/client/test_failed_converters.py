@@ -1,9 +1,11 @@
-"""A converter that fails is never silent, and items from before it still open."""
+"""A converter that fails is never silent, and items from before it open with a `load` that reads both forms."""
 
 import dataclasses
 import itertools
+import re
 from datetime import date, datetime
 from decimal import Decimal
+from fractions import Fraction
 from typing import Annotated, Literal
 
 import attrs
@@ -11,6 +13,7 @@ import pydantic
 import pytest
 
 from client.test_converter_round_trips import Early
+from last_release import ROOT
 from trinamo.client import CannotLoad, Converter, NotAnAttribute, formats
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
@@ -46,9 +49,9 @@ def model(hint, base=None):
     return pydantic.create_model("Card", __base__=base, code=(hint, ...))
 
 
-def stored(place, vault, **options):
+def stored(place, vault, load=None, **options):
     """Return an object, its loader, its item, and its item from before the converter."""
-    converter = Converter(vault.dump, vault.load, **options)
+    converter = Converter(vault.dump, load or vault.load, **options)
     sealed, nested = Annotated[str, converter], {"code": "orchid"}
     cls, value = {
         "field": (model(sealed), "orchid"),
@@ -79,15 +82,16 @@ def test_a_wrong_key_raises_without_the_value(place):
     obj, load, item, _ = stored(place, vault := Vault())
     assert load(item) == obj
     vault.key = "b"
-    with pytest.raises(CannotLoad, match=r"Card\.code.*as with a wrong key") as caught:
+    with pytest.raises(CannotLoad, match=r"Card\.code.*WrongKey") as caught:
         load(item)
     assert b"orchid".hex() not in str(caught.value)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
-def test_a_strict_converter_raises_instead(place):
-    obj, load, item, old = stored(place, vault := Vault(), strict=True)
+@pytest.mark.parametrize("strict", [False, True])
+def test_a_failed_load_raises_whatever_the_value_looks_like(place, strict):
+    obj, load, item, old = stored(place, vault := Vault(), strict=strict)
     assert load(item) == obj
     vault.key = "b"
     for each in item, old:
@@ -108,8 +112,14 @@ def test_an_outage_raises(place):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
-def test_an_old_item_opens_even_without_the_right_to_encrypt(place):
-    obj, load, item, old = stored(place, vault := Vault())
+def test_an_old_item_opens_with_the_load_that_the_error_and_the_changelog_show(place):
+    _, load, _, old = stored(place, vault := Vault())
+    with pytest.raises(CannotLoad) as caught:
+        load(old)
+    remedy = re.search(r"load=(lambda .*? else stored)", str(caught.value))[1]
+    assert remedy in (ROOT / "CHANGELOG.md").read_text()
+    both_forms = eval(remedy, {"decrypt": vault.load, "CIPHERTEXT_PREFIX": "a:"})
+    obj, load, item, old = stored(place, vault, both_forms)
     assert load(old) == obj
     vault.dump_error = PermissionError
     assert load(old) == load(item) == obj
@@ -212,6 +222,20 @@ def test_the_other_members_beside_a_strict_converter_are_read():
     cls = dataclasses.make_dataclass("Card", [("code", sealed | int | bytes | date)])
     for value in "a", 1, b"a", date(2031, 5, 6):
         assert Codec().loader(cls)(storing(Codec().item, cls(value))).code == value
+
+
+def test_a_member_of_another_type_reads_what_a_converter_rejects():
+    cls = dataclasses.make_dataclass("Share", [("part", Annotated[Fraction, Converter(str, Fraction)] | str)])
+    item = storing(Codec().item, cls("the rest"))
+    assert (item, Codec().loader(cls)(item)) == ({"part": {"S": "the rest"}}, cls("the rest"))
+
+
+def test_pydantic_never_gets_a_ciphertext_because_another_part_has_failed():
+    vault = Vault()
+    inner = [("code", Annotated[str, Converter(vault.dump, vault.load)]), ("tries", int)]
+    cls = model(dataclasses.make_dataclass("Pin", inner))
+    with pytest.raises(CannotLoad, match="tries"):
+        Codec().loader(cls)(Codec().item({"code": {"code": vault.dump("orchid"), "tries": "3"}}))
 
 
 @pytest.mark.parametrize("base", [None, Early])

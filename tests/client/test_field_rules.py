@@ -21,6 +21,7 @@ from trinamo.client import (
     ConditionalCheckFailed,
     EpochSeconds,
     Key,
+    NotAnAttribute,
     OmitNone,
     Remove,
     Set,
@@ -311,7 +312,6 @@ class Invoice(pydantic.BaseModel):
         pytest.param(
             "lines", [{"unitCount": 1, "sku": "a"}], [{"unitCount": 1, "sku": "a"}], id="undeclared"
         ),
-        pytest.param("title", "a&b", "a&b", id="changed by every read"),
         pytest.param("tags", set(), None, id="omitted empty set"),
     ],
 )
@@ -322,6 +322,8 @@ def test_validators_neither_damage_nor_reject_a_readable_value(place, name, valu
             await invoices.put(Invoice(id=each, note="n", tags={"t"}))
         with pytest.raises(CannotLoad, match="note"):  # a read would give None to the validator
             await invoices.update({"id": "1"}, Set("note", None))
+        with pytest.raises(NotAnAttribute, match="changes each value"):
+            await invoices.update({"id": "1"}, Set("title", "a&b"))
         assert (await invoices.get(id="1", consistent=True)).note == "n"
         await invoices.update({"id": "1"}, Set(name, value))
         await table.update({"pk": "ID#2"}, Set(name, value), into=Invoice)

@@ -1,5 +1,6 @@
-"""A write never replaces a serializer that hides its value with the plain value."""
+"""A request never has the plain value in place of a serializer's output, however harmless that output looks."""
 
+import dataclasses
 import hashlib
 from typing import Annotated, Literal
 
@@ -8,7 +9,9 @@ import pytest
 from pydantic import BeforeValidator, Field, PlainSerializer
 
 from client.rendered import write_of
-from trinamo.client import Attr, Converter, NotAnAttribute, Set
+from trinamo.client import Attr, Converter, NotAnAttribute, Set, connect
+from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.testing import cluster
 
 
 def sha(value):
@@ -62,7 +65,7 @@ def test_an_unreadable_digest_is_rejected(name, value):
 
 
 @pytest.mark.parametrize(
-    ("path", "value"), [("card", "8271"), ("salted", 8271), ("codes[0]", "8271"), ("codes", ["8271"])]
+    ("path", "value"), [("card", "8271"), ("phone", "8271"), ("codes[0]", "8271"), ("codes", ["8271"])]
 )
 def test_a_value_that_may_be_hidden_is_stored_only_by_annotation(path, value):
     with pytest.raises(NotAnAttribute, match="by_annotation=True") as caught:
@@ -82,9 +85,43 @@ def test_an_outage_of_a_validator_does_not_skip_the_serializer():
     assert sent(changes=[Set("bonus", 5)]) == [{"S": "0x5"}]
 
 
-@pytest.mark.parametrize(("name", "value"), [("phone", "5550100"), ("state", "wip"), ("title", "Chair")])
-def test_a_serializer_that_only_formats_is_skipped(name, value):
-    assert sent(changes=[Set(name, value)], returning="new") == [{"S": value}]
+@pytest.mark.parametrize(("name", "value"), [("card", "8271"), ("state", "wip"), ("salted", 8271)])
+def test_a_filter_never_sends_the_plain_value(name, value):
+    with pytest.raises(NotAnAttribute, match="by_annotation=True"):
+        ItemRequests("t").make(filter=Attr(name) == value, of=Member)
+
+
+@dataclasses.dataclass
+class Label:
+    text: str
+    is_loud: bool = False
+
+    @pydantic.field_serializer("text")
+    def styled(self, text):
+        return text.upper() if self.is_loud else text
+
+
+class Parcel(pydantic.BaseModel):
+    id: str
+    label: Label
+    note: str
+    is_loud: bool
+
+    @pydantic.field_serializer("note")
+    def styled(self, note):
+        return note.upper() if getattr(self, "is_loud", False) else note
+
+
+@pytest.mark.parametrize("path", ["note", "label.text"])
+async def test_a_serializer_that_needs_other_fields_gets_the_stored_ones(autojump_clock, path):
+    async with cluster(nodes=1) as running, connect(running) as db:
+        await (parcels := db.table("parcels")).create({"id": "S"})
+        await parcels.put(Parcel(id="a", label=Label("glass", True), note="glass", is_loud=True))
+        for change, options in [([], {"returning": "old"}), (["REMOVE gone"], {})]:
+            with pytest.raises(NotAnAttribute, match="needs the whole object"):
+                await parcels.update({"id": "a"}, Set(path, "books"), *change, into=Parcel, **options)
+        await parcels.update({"id": "a"}, Set(path, "books"), into=Parcel)
+        assert await parcels.scan(filter=Attr(path) == "BOOKS").count() == 1
 
 
 def test_a_converter_is_not_taken_for_the_output_of_a_failed_serializer():

@@ -10,7 +10,7 @@ import orjson
 import pydantic
 import pytest
 
-from trinamo.client import CannotLoad, Set
+from trinamo.client import CannotLoad, NotAnAttribute, Set
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import Codec
 
@@ -60,11 +60,11 @@ def test_null_does_not_become_another_default():
         CODEC.loader(model(int, 5))({"part": {"NULL": True}})
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("serialize", [",".join, lambda it: ":".join(sorted(it)), lambda it: json.dumps(it)])
-@pytest.mark.parametrize("last", ["Oslo", "Malmö", "two\nlines", "東京🗼"])
-def test_a_serializer_that_only_formats_text_hides_nothing(serialize, last):
-    cities = ["Rome", "Paris", "Bern", "Vienna", "Lisbon", "Madrid", last]
+@pytest.mark.parametrize("serialize", [",".join, lambda it: json.dumps(it)])
+def test_a_serializer_that_only_formats_text_is_skipped_only_by_annotation(serialize):
+    cities = ["Rome", "Paris", "Malmö"]
     cls = model(Annotated[list[str], pydantic.PlainSerializer(serialize)])
-    request = ItemRequests("t").make(changes=[Set("part", cities)], of=cls)
+    with pytest.raises(NotAnAttribute, match="by_annotation=True"):
+        ItemRequests("t").make(changes=[Set("part", cities)], of=cls)
+    request = ItemRequests("t", code="off").make(changes=[Set("part", cities)], of=cls)
     assert list(request["ExpressionAttributeValues"].values()) == [CODEC.value(cities)]

@@ -1,7 +1,7 @@
-"""Where 0.8.0 skipped a converter, its items are still found and read, and no write stores a secret."""
+"""Where 0.8.0 skipped a converter, its items are still found and read, and no write skips it again."""
 
 import dataclasses
-from datetime import UTC, date, datetime
+from datetime import date, datetime
 from typing import Annotated
 
 import pydantic
@@ -60,19 +60,15 @@ def test_a_secret_is_read_but_not_stored(place):
 
 @pytest.mark.parametrize("place", PLACES)
 @pytest.mark.parametrize(("hint", "value"), [(Cents, 12), (Tags, ["a", "b"])])
-def test_a_harmless_value_keeps_its_form(place, hint, value):
+def test_a_value_that_looks_harmless_is_read_but_not_stored_either(place, hint, value):
     obj, old = holder(place, hint, value)
     assert requests.loader(type(obj))(old) == obj
-    assert item_of(obj) == old
-
-
-def test_a_long_time_is_no_digest():
-    obj, old = holder("validator", Iso, datetime(2020, 1, 2, 3, 4, 5, 6, UTC))
-    assert item_of(obj) == old
+    with pytest.raises(NotAnAttribute, match="remove the converter"):
+        item_of(obj)
 
 
 def test_a_value_that_a_read_would_change_is_not_stored():
-    with pytest.raises(NotAnAttribute, match="a read would change"):
+    with pytest.raises(NotAnAttribute, match="cannot run"):
         item_of(holder("root", Cents, 12)[0])
 
 
@@ -86,10 +82,17 @@ def test_a_secret_key_finds_its_old_item_and_makes_no_second_one(hint, value):
         item_of(cls(value))
 
 
-def test_a_harmless_key_stays():
+def test_a_model_reads_the_plain_form_of_a_constraint():
+    cls = model(Annotated[pydantic.PastDate, SEALED])
+    assert requests.loader(cls)({"part": {"S": "1990-01-02"}}).part == date(1990, 1, 2)
+
+
+def test_a_converter_that_cannot_run_must_leave_the_value_as_it_is():
     email = Annotated[pydantic.EmailStr, Converter(str.lower, str)]
     cls = dataclasses.make_dataclass("User", [("pk", email)])
-    assert item_of(cls("Ann@example.com")) == {"pk": {"S": "Ann@example.com"}}
+    assert item_of(cls("ann@example.com")) == {"pk": {"S": "ann@example.com"}}
+    with pytest.raises(NotAnAttribute, match="cannot run"):
+        item_of(cls("Ann@example.com"))
 
 
 def test_a_validator_still_migrates_the_stored_form():

@@ -21,6 +21,8 @@ class ObjectCode:
     assigned: frozenset[str]
     derives: bool
     """Whether it may compute a stored value. Otherwise it only accepts or rejects an object."""
+    serialized: frozenset[str] = frozenset()
+    """The fields whose serializers use the object."""
 
 
 NO_CODE: Final = ObjectCode(frozenset(), frozenset(), False)
@@ -33,6 +35,7 @@ class CodeReader:
         self._all = frozenset(fields)
         self._used: set[str] = set()
         self._assigned: set[str] = set()
+        self._serialized: set[str] = set()
         self._computes = False
 
     def read(self, function: Any, *, of: str | None = None, computes: bool = False) -> None:
@@ -47,10 +50,14 @@ class CodeReader:
             self._used.update(used, [] if of is None else [of])
             self._assigned.update(assigned)
             self._computes |= computes
+            self._serialized.update([of] if of is not None and computes else [])
 
     def result(self) -> ObjectCode:
         return ObjectCode(
-            frozenset(self._used), frozenset(self._assigned), self._computes or bool(self._assigned)
+            fields=frozenset(self._used),
+            assigned=frozenset(self._assigned),
+            derives=self._computes or bool(self._assigned),
+            serialized=frozenset(self._serialized),
         )
 
 

@@ -50,6 +50,11 @@ class Place:
     """Whether a serializer is used even if `rules` cannot read its output."""
     use: Use = Use.STORE
 
+    @property
+    def needs_object(self) -> bool:
+        """Whether only a whole object shows the stored form of a value."""
+        return self.rules is not None and self.rules.needs_object
+
     def used_for(self, use: Use) -> Self:
         """Return the place for another use of its values. Only serializers depend on the use."""
         if self.rules is None or not self.rules.serializes or use is self.use:
