@@ -369,7 +369,6 @@ class Tagged:
 @pytest.mark.parametrize(
     ("written", "message"),
     [
-        (Tagged(set()), "Tagged.tags: DynamoDB has no empty set"),
         (holder(Deposit)(Transfer(1, "bob")), "a Transfer would be read back as a Deposit"),
     ],
 )

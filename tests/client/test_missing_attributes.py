@@ -14,7 +14,6 @@ from trinamo.client import (
     Attr,
     ConditionalCheckFailed,
     Delete,
-    NotAnAttribute,
     Remove,
     Set,
     TransactionCanceled,
@@ -147,9 +146,8 @@ async def test_a_removal_does_not_bring_a_nested_earlier_value_back(autojump_clo
 async def test_the_last_element_of_a_set_does_not_bring_its_default_back(autojump_clock, table):
     await table.put({**KEY, "sockets": {22, 23}})
     assert (await table.update(KEY, Delete("ports", {22}), into=Meter)).ports == {23}
-    with pytest.raises(NotAnAttribute, match=r"Meter\.ports: .*Make an empty set the default"):
-        await table.update(KEY, Delete("ports", {23}), into=Meter)
-    assert await table.get(KEY) == {**KEY, "ports": {23}}
+    assert (await table.update(KEY, Delete("ports", {23}), into=Meter)).ports == set()
+    assert await table.get(KEY) == {**KEY, "ports": []}
 
 
 async def test_a_condition_calls_no_factory_that_may_have_an_effect(autojump_clock, table):

@@ -14,7 +14,7 @@ from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
-    Add Attr Backfill BackfillIncomplete BackfillItem Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
+    Add Atomic Attr Backfill BackfillIncomplete BackfillItem Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
     Entities Entity Environment
     EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OpenClient OutcomeUnknown Page PartialObject
     Policy Raw Remove ResourceInUse ResourceNotFound Results Schema Set Sparse Stream

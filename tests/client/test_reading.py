@@ -16,6 +16,7 @@ from trinamo.client import (
     ValidationError,
     connect,
 )
+from trinamo.client.calls import known_tables
 
 COUNT = 23
 
@@ -242,9 +243,11 @@ async def test_an_empty_batch_sends_no_request(stage: Stage) -> None:
 
 @pytest.mark.slow
 @everywhere
-async def test_a_later_request_replaces_an_item_if_the_client_does_not_know_the_key(stage: Stage) -> None:
+async def test_a_client_that_has_not_seen_the_table_finds_one_key_in_two_requests(stage: Stage) -> None:
+    start = known_tables.tick()
     orders = await stage.orders()
-    await stage.fault("unprocessed", operation="BatchWriteItem", items=20, count=2)
+    known_tables.forget_since(start)
     async with connect(stage.target) as other:
-        await other.table(orders.name).batch_put({"user": "ann", "at": n % 40, "n": n} for n in range(80))
-    assert sorted(item["n"] for item in await orders.scan().all()) == list(range(40, 80))
+        with pytest.raises(ValidationError, match="the items 0 and 40 have the same"):
+            await other.table(orders.name).batch_put({"user": "ann", "at": n % 40, "n": n} for n in range(80))
+    assert await orders.scan().count() == 0

@@ -10,8 +10,8 @@ from anyio.lowlevel import RunVar
 _LOCKS: Final["RunVar[weakref.WeakValueDictionary[str, anyio.Lock]]"] = RunVar("item_locks")
 
 
-def lock_of(update: Mapping[str, Any]) -> anyio.Lock:
-    """Return the lock of an update's item, which exists for as long as a task holds it or waits for it."""
+def lock_of(table: str, key: Mapping[str, Any] | None) -> anyio.Lock:
+    """Return the lock of an item, or of its table if the key is unknown. It exists for as long as a task holds it or waits for it."""
     if (locks := _LOCKS.get(None)) is None:
         _LOCKS.set(locks := weakref.WeakValueDictionary())
-    return locks.setdefault(repr((update["TableName"], sorted(update["Key"].items()))), anyio.Lock())
+    return locks.setdefault(repr((table, key and sorted(key.items()))), anyio.Lock())

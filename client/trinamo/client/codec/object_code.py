@@ -23,6 +23,8 @@ class ObjectCode:
     """Whether it may compute a stored value. Otherwise it only accepts or rejects an object."""
     serialized: frozenset[str] = frozenset()
     """The fields whose serializers use the object."""
+    sources: frozenset[str] = frozenset()
+    """The fields that a function names while it visibly computes another one."""
 
 
 NO_CODE: Final = ObjectCode(frozenset(), frozenset(), False)
@@ -36,6 +38,7 @@ class CodeReader:
         self._used: set[str] = set()
         self._assigned: set[str] = set()
         self._serialized: set[str] = set()
+        self._sources: set[str] = set()
         self._computes = False
 
     def read(self, function: Any, *, of: str | None = None, computes: bool = False) -> None:
@@ -43,7 +46,10 @@ class CodeReader:
 
         `of` names the field whose value is another argument. With `computes`, the function's result is stored.
         """
-        used, assigned = _uses(function, 0) or (self._all, self._all)
+        found = _uses(function, 0)
+        used, assigned = found or (self._all, self._all)
+        if found is not None:
+            self._sources.update(name for name in used - {of} if computes or (assigned & self._all) - {name})
         if not used <= self._all:
             used = assigned = self._all
         if used:
@@ -58,6 +64,7 @@ class CodeReader:
             assigned=frozenset(self._assigned),
             derives=self._computes or bool(self._assigned),
             serialized=frozenset(self._serialized),
+            sources=frozenset(self._sources),
         )
 
 

@@ -3,9 +3,12 @@
 from collections.abc import Iterator, Mapping, Set
 from typing import Any
 
+from trinamo.client.codec.containers import DictOf
 from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.records import MISSING
 from trinamo.client.codec.shape import Shape
+from trinamo.client.codec.targets import locate
 from trinamo.client.codec.unions import members_of
 
 _DEPTH_MAX = 32  # DynamoDB's limit; a value may contain itself
@@ -32,6 +35,25 @@ def part_at(stored: AttributeValue, steps: Steps) -> AttributeValue | None:
     except LookupError, TypeError:
         return None
     return stored
+
+
+def value_at(shape: Shape, obj: Any, steps: Steps) -> Any:
+    """Return the part of an object that a path stores, or MISSING."""
+    for depth, step in enumerate(steps):
+        owner, field = (
+            locate(shape, steps[:depth], False).shape,
+            locate(shape, steps[: depth + 1], False).field,
+        )
+        name = step if field is None else field.name
+        try:
+            if isinstance(obj, Mapping):
+                dicts = [each for each in members_of(owner) if isinstance(each, DictOf)]
+                obj = obj[dicts[0].load_key(str(name)) if dicts and name not in obj else name]
+            else:
+                obj = obj[name] if isinstance(name, int) else MISSING if field is None else getattr(obj, name)
+        except LookupError, TypeError, AttributeError, ValueError:
+            return MISSING
+    return obj
 
 
 def _children(value: Any) -> Iterator[tuple[Any, Any]]:

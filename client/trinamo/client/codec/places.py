@@ -16,6 +16,11 @@ Steps = tuple[str | int, ...]
 IS_STORING = contextvars.ContextVar("is_storing", default=False)
 
 
+def path_text(steps: Steps) -> str:
+    """Return a path as in `address.lines[0]`."""
+    return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in steps).removeprefix(".")
+
+
 def storing[T](dump: Callable[[Any], T], value: Any) -> T:
     """Dump a value that a request will store, so that `skipped` checks its converters."""
     token = IS_STORING.set(True)
