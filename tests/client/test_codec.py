@@ -369,7 +369,7 @@ class Tagged:
 @pytest.mark.parametrize(
     ("written", "message"),
     [
-        (holder(Deposit)(Transfer(1, "bob")), "a Transfer would be read back as a Deposit"),
+        (holder(Deposit)(Transfer(1, "bob")), "Transfer would be read back as one of Deposit"),
     ],
 )
 def test_a_value_that_is_not_read_back_equal_is_not_put(written, message):

@@ -54,6 +54,26 @@ def metadata(hint: Any) -> Iterator[Any]:
         yield from metadata(hint.__value__)
 
 
+def type_arguments(hint: Any) -> list[Any]:
+    """Return the type arguments of a class such as `Box[int]`, and those that it gives its base classes."""
+    cls = typing.get_origin(hint) or hint
+    bases = [base for owner in cls.__mro__ for base in vars(owner).get("__orig_bases__", ())]
+    found = [each for generic in (hint, *bases) for each in typing.get_args(generic)]
+    return [each for each in found if each is not cls and not isinstance(each, list | TypeVar)]
+
+
+def extra_items(hint: Any) -> Any:
+    """Return the annotation of the keys that a `TypedDict` or its base does not declare, or None."""
+    cls = typing.get_origin(hint) or hint
+    extra = getattr(cls, "__extra_items__", None)
+    if extra is None or "NoExtraItems" in repr(extra):  # typing and typing_extensions each have one
+        return next(filter(None, map(extra_items, getattr(cls, "__orig_bases__", ()))), None)
+    return substitute(
+        _evaluate(extra, cls, cls),
+        dict(zip(cls.__parameters__, typing.get_args(hint), strict=False)) if hint is not cls else {},
+    )
+
+
 def is_alias(hint: Any) -> bool:
     """Return whether an annotation was made by a `type` statement, or by its backport."""
     return type(hint).__name__ == "TypeAliasType"
