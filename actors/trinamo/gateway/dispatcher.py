@@ -11,6 +11,7 @@ import orjson
 from trinamo.base import WireError
 from trinamo.base.log import Logger
 from trinamo.gateway.caller import Caller
+from trinamo.gateway.http.foreign_runs import error_of_change
 from trinamo.gateway.http.protocol import (
     DEFAULT_REGION,
     Entrance,
@@ -55,12 +56,17 @@ class Dispatcher:
             raise WireError("that is not a valid Region name")
         return caller
 
-    async def perform(self, operation: str, body: bytes, caller: Caller) -> tuple[int, bytes]:
-        """Perform an operation and return the HTTP status and body of its answer. Raises `ReplyDropped`."""
+    async def perform(
+        self, operation: str, body: bytes, caller: Caller, refusal: str | None = None
+    ) -> tuple[int, bytes]:
+        """Perform an operation and return the HTTP status and body of its answer. Raises `ReplyDropped`.
+
+        `refusal` says why the caller may only read.
+        """
         if len(body) > REQUEST_SIZE_MAX:
             return _TOO_LARGE
         try:
-            outcome = await self._perform(operation, body, caller)
+            outcome = await self._perform(operation, body, caller, refusal)
         except ApiError as error:
             outcome = error
         except TooManyValues:
@@ -75,7 +81,9 @@ class Dispatcher:
             return 200, outcome
         return outcome.status, outcome.body()
 
-    async def _perform(self, operation: str, body: bytes, caller: Caller) -> bytes | ApiError:
+    async def _perform(
+        self, operation: str, body: bytes, caller: Caller, refusal: str | None
+    ) -> bytes | ApiError:
         service = SERVICES.get(operation)
         if service is None:
             return errors.unknown_operation()
@@ -86,6 +94,8 @@ class Dispatcher:
             return errors.serialization()
         if type(parameters) is not dict:
             return errors.serialization()
+        if refusal is not None and (denial := error_of_change(operation, parameters, refusal)) is not None:
+            return denial
         if large:
             request = await run_in_turn(
                 partial(self._entrance.admit, operation, service, parameters, caller, large)

@@ -1,7 +1,7 @@
 """Calls: the protocol of the TCP port. Many requests at once over one stream of frames, each answered when it is done.
 
     caller                                   service
-    Hello(version, key, region, token)   →
+    Hello(version, key, region, ...)     →
                                          ←   Challenge(nonce)          where keys are checked
     Proof(digest)                        →
                                          ←   Welcome(version)
@@ -56,6 +56,8 @@ class Hello(Message):
     key: str
     region: str
     token: str | None = None
+    mark: str = ""
+    """That of the caller's test run (`trinamo.base.run_mark`)."""
 
 
 @frozen
@@ -141,8 +143,9 @@ FROM_SERVICES: Final = frozenset[type[Message]]({Challenge, Welcome, Part, Answe
 
 
 def proof(secret: str, hello: Hello, nonce: bytes) -> bytes:
-    """Return the digest that proves knowledge of `secret`. It is valid only for this greeting and this nonce."""
-    return hmac.digest(secret.encode(), b"trinamo call " + cbor2.dumps([nonce, *to_wire(hello)]), "sha256")
+    """Return the digest that proves knowledge of `secret`. It is valid only for this identity and this nonce."""
+    signed = [nonce, hello.WIRE, hello.version, hello.key, hello.region, hello.token]
+    return hmac.digest(secret.encode(), b"trinamo call " + cbor2.dumps(signed), "sha256")
 
 
 def encode_messages(messages: Iterable[Message]) -> bytes:

@@ -1,12 +1,14 @@
 /**
  * Keeps the developer's credentials from child processes. A child without `env` gets the test file's `process.env`, with the
  * sandbox. A child with its own `env` gets no endpoint, because it may have its own mock. But it finds none of AWS's files.
+ * Every child gets the run's mark.
  */
 
 import childProcess from "node:child_process";
 import { devNull } from "node:os";
 import { dirname } from "node:path";
 import { runInThisContext } from "node:vm";
+import { appId } from "./mark.js";
 import { patch, shared } from "./shared.js";
 
 const PACKAGE = dirname(__dirname);
@@ -63,8 +65,8 @@ function environmentOf(words: unknown[], given: Environment | undefined): Enviro
   const ofFile = shared.file?.environment?.();
   const command = words.map(String).join(" ");
   if (!shared.file?.environment || command.includes(PACKAGE) || command.includes("jest-worker")) return undefined;
-  const env = given ?? ofFile ?? {};
+  const own = given ?? ofFile ?? {};
+  const env: Environment = { ...own, AWS_SDK_UA_APP_ID: appId(own.AWS_SDK_UA_APP_ID, shared.file.mark) };
   const hasOwnHome = ["HOME", "USERPROFILE"].some((name) => env[name] && env[name] !== real.env?.[name]);
-  if (env.AWS_ACCESS_KEY_ID || hasOwnHome) return given ? undefined : env;
-  return { ...WITHOUT_CREDENTIALS, ...env };
+  return env.AWS_ACCESS_KEY_ID || hasOwnHome ? env : { ...WITHOUT_CREDENTIALS, ...env };
 }

@@ -8,6 +8,7 @@ import { readdirSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { readIfPresent } from "../server/processes.js";
 import { readSettings } from "../settings.js";
+import { runBegan } from "./mark.js";
 import { NOWHERE, patchConnections } from "./network.js";
 import { shared } from "./shared.js";
 
@@ -24,6 +25,7 @@ export function guardSetup(): void {
   shared.setupSettings = readSettings(join(process.cwd(), "setup"));
   patchConnections();
   env[GUARDED] = "1";
+  env.TRINAMO_TESTS_BEGAN = String(runBegan()); // a server that setup code starts belongs to the run
   // Child processes have no guard. An emulator that the user has named is kept.
   const hasEmulator = /^http:/.test(env.AWS_ENDPOINT_URL ?? "");
   for (const name of hasEmulator ? [] : ENDPOINTS) env[name] ||= `http://${NOWHERE}`;

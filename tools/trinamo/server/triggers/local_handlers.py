@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 import attrs
 import trio
 
+from trinamo.base import run_mark
 from trinamo.model.requests.arns import aws_partition
 from trinamo.server.triggers.functions import Function, LocalHandler
 from trinamo.world import Clock
@@ -22,6 +23,8 @@ class LocalHandlers:
     account: str
     region: str
     auth: "Credentials | None"
+    mark: str = attrs.field(default="", init=False)
+    """That of the test run to which the handlers belong, if any."""
     _url: str = attrs.field(default="", init=False)
     _serving: trio.Event = attrs.field(factory=trio.Event, init=False)
 
@@ -46,6 +49,8 @@ class LocalHandlers:
         variables = handler.environment(self._url, region, self.auth, handler.own_key)
         if self.auth is None and account != self.account:
             variables["AWS_ACCESS_KEY_ID"] = account  # a key of twelve digits chooses its account
+        if self.mark:
+            variables[run_mark.VARIABLE] = run_mark.app_id(variables.get(run_mark.VARIABLE, ""), self.mark)
         context = handler.context("", "")
         variables.setdefault("AWS_LAMBDA_LOG_GROUP_NAME", context.log_group_name)
         variables.setdefault("AWS_LAMBDA_LOG_STREAM_NAME", context.log_stream_name)

@@ -37,6 +37,7 @@ developer's own tables, so requests are signed for the tests' account or sandbox
     fixed_ports, process_table      find the servers that the run has started
     redirects                       explains the routing in the report of a failed test
     variables, environment          apply the decision to subprocesses and other SDKs
+    marks, began                    let a server that is not the tests' reject the changes of subprocesses
     credentials                     replaces the developer's credentials with made-up ones
     fallback_regions                finds the Region to set if the environment has none
     own_moto, startup               let a guarded subprocess use its own moto
