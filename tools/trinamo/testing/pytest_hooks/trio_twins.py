@@ -1,69 +1,84 @@
-"""Explains the failure of a test that exists only because Trio is installed.
+"""Deselects the tests that exist only because Trinamo has installed Trio.
 
-anyio's plugin runs each async test once for every event loop that is installed. Trinamo needs Trio, so installing it gives each
-such test a *twin* with the parameter `[trio]`. The twin fails if the project's code works only on asyncio.
+anyio's plugin runs each async test once for every event loop that is installed. So installing Trinamo gives each such test a
+*twin* with the parameter `[trio]`. A project keeps its twins if it declares Trio itself.
 """
 
-from typing import Any, Final
+import functools
+import re
+from pathlib import Path
+from typing import Final
 
 import pytest
 
-from trinamo.testing.pytest_hooks.notices import notices_of
-
-_NOTE: Final = """\
-anyio's plugin added the [trio] tests because Trio is installed, which Trinamo needs.
-To run your tests only on asyncio, add this to conftest.py:
-
-@pytest.fixture(scope="session")
-def anyio_backend():
-    return "asyncio"
-"""
+_FIXTURE: Final = "anyio_backend"
+_DECLARATIONS: Final = (
+    "pyproject.toml",
+    "setup.cfg",
+    "setup.py",
+    "tox.ini",
+    "Pipfile",
+    "environment.y*ml",
+    "*requirements*.in",
+    "*requirements*.txt",
+    "requirements/*.in",
+    "requirements/*.txt",
+)
+_TRIO: Final = re.compile(r"^[^#\n]*\btrio\b", re.MULTILINE | re.IGNORECASE)
+_FROZEN: Final = re.compile(r"^outcome==", re.MULTILINE)
+"""A list that pins Trio's own dependency has all installed packages, and so those that Trinamo has brought."""
 
 
 class TrioTwins:
-    """Adds the note to such a failure, or to the summary if pytest shows no tracebacks."""
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
+        declares_trio = functools.cache(_declares_trio)
+        twins = [
+            item
+            for item in items
+            if _is_twin(item) and not any(map(declares_trio, _folders_of(item.path, config.rootpath)))
+        ]
+        if twins:
+            config.hook.pytest_deselected(items=twins)
+            unwanted = set(twins)
+            items[:] = [item for item in items if item not in unwanted]
 
-    def __init__(self) -> None:
-        self._failed_on_asyncio: dict[str, bool] = {}
-        """By `_id_without_backend`. It lacks the tests that have not run on asyncio in this process."""
-
-    @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self, item: pytest.Item, call: Any) -> Any:
-        outcome = yield
-        if outcome.excinfo is not None:
-            return
-        report = outcome.get_result()
-        if _backend_of(item) == "asyncio":
-            twin = _id_without_backend(item)
-            self._failed_on_asyncio[twin] = self._failed_on_asyncio.get(twin, False) or report.failed
-        if not report.failed or not _is_twin(item):
-            return
-        # Trio is not the cause if the test fails on asyncio too. If that is unknown, an assertion is taken to fail on both.
-        is_assertion = call.excinfo is not None and call.excinfo.errisinstance(AssertionError)
-        if self._failed_on_asyncio.get(_id_without_backend(item), is_assertion):
-            return
-        shows_traceback = item.config.getoption("tbstyle", "auto") not in ("line", "no")
-        if shows_traceback and hasattr(report.longrepr, "addsection"):
-            report.longrepr.addsection("trinamo", _NOTE)
-        else:
-            notices_of(item.config).add(_NOTE)
-
-
-def _backend_of(item: pytest.Item) -> object:
-    return item.callspec.params.get("anyio_backend") if hasattr(item, "callspec") else None
-
-
-def _id_without_backend(item: pytest.Item) -> str:
-    """Return what the IDs of a test on asyncio and of its twin have in common."""
-    return item.nodeid.replace("asyncio", "").replace("trio", "")
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        """anyio adds twins here if a hook of the project has given a test its marker."""
+        self.pytest_collection_modifyitems(session.config, session.items)
 
 
 def _is_twin(item: pytest.Item) -> bool:
-    """Whether anyio's own fixture has given a test Trio. A project with its own `anyio_backend` has asked for Trio."""
-    if _backend_of(item) != "trio":
+    """Whether anyio has given a test Trio. With its own fixture or parameters, the project has asked for Trio."""
+    if not hasattr(item, "callspec") or item.callspec.params.get(_FIXTURE) != "trio":
+        return False
+    if any(
+        _FIXTURE in str([*mark.args[:1], mark.kwargs.get("argnames")])
+        for mark in item.iter_markers("parametrize")
+    ):
         return False
     from trinamo.testing.patches.pytest import fixture_definitions
 
-    definitions = (fixture_definitions(item) or {}).get("anyio_backend", ())
+    definitions = fixture_definitions(item)
     # Only the last definition counts, because it overrides the others.
-    return any(each.func.__module__ == "anyio.pytest_plugin" for each in definitions[-1:])
+    return definitions is not None and all(
+        each.func.__module__ == "anyio.pytest_plugin" for each in definitions.get(_FIXTURE, ())[-1:]
+    )
+
+
+def _folders_of(test: Path, root: Path) -> list[Path]:
+    """Return the folders from that of a test up to pytest's root, and further up to that of its repository."""
+    top = next((each for each in (root, *root.parents) if (each / ".git").exists()), root)
+    return [root, *(each for each in test.parents if each.is_relative_to(top))]
+
+
+def _declares_trio(folder: Path) -> bool:
+    for path in (each for pattern in _DECLARATIONS for each in folder.glob(pattern)):
+        try:
+            text = path.read_text(encoding="utf-8", errors="replace")
+        except OSError:
+            continue
+        if _TRIO.search(text) and not _FROZEN.search(text):
+            return True
+    return False
