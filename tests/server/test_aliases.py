@@ -1,6 +1,7 @@
 """Clients without a Region reach the tables of `--init`, and see them as tables of us-east-1."""
 
 import json
+import sys
 import urllib.request
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -9,8 +10,9 @@ import boto3
 import pytest
 from botocore.exceptions import ClientError
 
+import warm
 from cli.calls import run_in_process
-from dynamodb.support.server import serving
+from dynamodb.support.server import command, serving
 from server.test_initial_changes import EU, US, template
 from server.test_project_load import write
 
@@ -207,6 +209,23 @@ def test_a_deletion_through_an_alias_is_refused_with_the_tables_own_region(name)
             with pytest.raises(ClientError, match=f"ValidationException.*table {real} in {EU}"):
                 db.delete_table(TableName=table)
         assert keys(home, real) == ["work"]
+
+
+CLEAN_UP = f"""
+import boto3, json
+db = boto3.client("dynamodb", "{US}")
+db.delete_table(TableName="tab")
+db.create_table(**json.load(open("stack.json"))["Resources"]["Tab"]["Properties"])
+print("tables:", db.list_tables()["TableNames"])
+"""
+
+
+@pytest.mark.parametrize(("flags", "printed"), [((), "tables: ['tab']"), (DATA, "is only an alias")])
+def test_it_works_in_a_cluster_that_ends_with_its_tests(flags, printed):
+    write("stack.json", template())
+    words = command("run", *PROJECT, *flags, "--", sys.executable, "-c", CLEAN_UP)
+    ended = warm.run(words, capture_output=True, text=True)
+    assert printed in ended.stdout + ended.stderr, ended.stderr
 
 
 def test_the_log_names_the_source_of_a_replica():

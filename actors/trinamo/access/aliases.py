@@ -27,6 +27,8 @@ class Aliases:
         """By name. It leaves out those whose address has a table of its own in the data directory."""
         self.targets: dict[TableAddress, TableAddress] = {}
         """The table that each alias in force stands for."""
+        self.allow_deletion = False
+        """Whether DeleteTable works through an alias, because the cluster has only the data of tests."""
 
     def __repr__(self) -> str:
         return f"<Aliases {len(self.targets)}>"
