@@ -4,6 +4,7 @@ import json
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from threading import Event
 
 import boto3
@@ -115,13 +116,22 @@ def test_settings_that_the_target_lacks_are_named(sides):
     sides.source.update_continuous_backups(TableName="orders", PointInTimeRecoverySpecification=recovery)
     create(sides.target, "new-orders")
     ended = run_in_process(*sides.words, "--table", "orders=new-orders")
-    assert ended.status == 0
-    assert ended.stderr.splitlines() == [
+    *warnings, error = ended.stderr.splitlines()
+    assert (ended.status, "new-orders lacks the index by-owner" in error) == (1, True), error
+    assert warnings == [
         "trinamo: warning: new-orders in the target lacks a setting of the source: StreamSpecification",
         "trinamo: warning: new-orders in the target lacks a setting of the source: the index by-owner",
         "trinamo: warning: these settings of orders are not copied: point-in-time recovery",
     ]
     assert items(sides.target, "new-orders") == items(sides.source)
+    added = [{"Create": INDEXED["GlobalSecondaryIndexes"][0]}]
+    sides.target.update_table(
+        TableName="new-orders",
+        AttributeDefinitions=INDEXED["AttributeDefinitions"],
+        GlobalSecondaryIndexUpdates=added,
+    )
+    assert run_in_process(*sides.words, "--table", "orders=new-orders").status == 0
+    assert list(Path().iterdir()) == []
 
 
 @pytest.mark.slow

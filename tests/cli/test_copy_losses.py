@@ -77,6 +77,21 @@ async def test_only_a_target_that_somebody_else_has_created_must_show_its_ttl(au
             await copier.open()
 
 
+@pytest.mark.parametrize(
+    ("denied", "loss"),
+    [("DescribeTimeToLive", "any TTL that orders has"), ("UpdateTimeToLive", "TTL on ends")],
+)
+async def test_a_copy_without_the_sources_ttl_is_incomplete_until_a_run_adds_it(autojump_clock, denied, loss):
+    async with copying() as copier:
+        await set_ttl(copier, "orders", "ends")
+        copier.relay.reject(denied, "AccessDeniedException")
+        [found] = await (await copier.open()).losses()
+        assert found.startswith(loss)
+        copier.relay.clear()
+        assert await (await copier.open()).losses() == []
+        assert "ends" in str(await copier.relay.ask("DescribeTimeToLive", {"TableName": "copy"}))
+
+
 @pytest.mark.parametrize("is_replaced", [False, True])
 async def test_nobody_is_told_to_delete_the_only_copy(autojump_clock, is_replaced):
     async with copying(items=2, **STREAM) as copier:

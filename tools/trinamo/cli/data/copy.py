@@ -87,7 +87,7 @@ def copy(
 ) -> None:
     """Copy tables from SOURCE to TARGET, and verify them. Each is a URL or aws://REGION.
 
-    Copies table definitions, indexes, TTL, tags and items, and warns about settings that the target does not support. Each
+    Copies table definitions, indexes, TTL, tags and items, and fails if the target lacks TTL or an index. Each
     target table must be missing or empty. The source is never changed. To resume an interrupted copy, run the same command.
     """
     from trinamo.cli.data.copier import Copier, Endpoint
