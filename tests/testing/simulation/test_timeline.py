@@ -128,3 +128,15 @@ def test_a_helper_that_sends_several_operations_gives_way_to_its_callers():
     report = timeline(work)
     for offset, operation in enumerate(("GetItem", "PutItem"), 1):
         assert f"test_timeline.py:{work.__code__.co_firstlineno + offset}  {operation}" in report
+
+
+@pytest.mark.parametrize("secret", ["sk-live-51Habc", "sk-live-" + "0123456789" * 20], ids=["short", "cut"])
+def test_a_secret_of_the_environment_is_hidden(monkeypatch, secret):
+    monkeypatch.setenv("PAYMENT_API_KEY", secret)
+
+    def test(sim):
+        sim.together(lambda: table.put_item(Item={"id": secret}))
+        raise AssertionError
+
+    report = fails(test)
+    assert ("REDACTED" in report, "sk-live" in report) == (True, False), report
