@@ -78,20 +78,31 @@ def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     assert "in 1 extra execution" in output
 
 
-@pytest.mark.parametrize("kind", ["module", pytest.param("commonjs", marks=pytest.mark.soak)])
-def test_mocha_runs_typescript_with_the_documented_flags(project, kind):
+@pytest.mark.soak_cases("mocha-commonjs", "node:test-commonjs")
+@pytest.mark.parametrize("kind", ["module", "commonjs"])
+@pytest.mark.parametrize("runner", ["mocha", "node:test"])
+def test_typescript_runs_with_the_documented_flags(project, runner, kind):
     manifest = {"type": kind, "trinamo": {"init": "tables.json"}}
     (project.folder / "package.json").write_text(json.dumps(manifest))
     (project.folder / "src/notes.js").rename(project.folder / "src/notes.ts")
-    (project.folder / "test/typed.ts").write_text("""
+    imports = 'import { it } from "node:test";' if runner == "node:test" else ""
+    (project.folder / "test/typed.ts").write_text(
+        imports
+        + """
         import assert from "node:assert";
         import { add, ids, star } from "../src/notes.js";
         it("writes", async (): Promise<void> => { await add("a"); await star("a"); });
         it("is isolated", async () => assert.deepEqual(await ids(), ["init"]));
-    """)
-    command = (*RUNNERS["mocha"], "--require", "tsx", "test/typed.ts")
-    output = project.run(*CHAOS, "--chaos-runs", "2", "--", *command, status=1)
-    assert "2 passing" in output
+    """
+    )
+    command = (
+        (*RUNNERS["mocha"], "--require", "tsx")
+        if runner == "mocha"
+        else ("node", "--import=tsx", HOOK, "--test")
+    )
+    output = project.run(*CHAOS, "--chaos-runs", "2", "--", *command, "test/typed.ts", status=1)
+    assert "2 passing" in output or "pass 2" in output
+    assert "cannot parse" not in output, output
     assert re.findall(r"^(\S+): confirmed", output, re.MULTILINE) == ["src/notes.ts:12"], output
     assert "in 1 extra execution" in output
 
