@@ -7,14 +7,16 @@ import { adaptAva } from "./runners/ava.js";
 import { prepareLoaders } from "./runners/loaders.js";
 import { adaptMocha } from "./runners/mocha.js";
 import { adaptNodeTest } from "./runners/node-test.js";
-import { KEY_PREFIX } from "./sandbox.js";
+import { ACCOUNT_PATH, KEY_PREFIX } from "./sandbox.js";
 
 const OTHER_RUNNERS = ["jest", "vitest", "jasmine", "tap", "tape", "uvu"];
 
 const [, given = ""] = process.argv;
 const program = existsSync(given) ? realpathSync(given) : given;
 const [, folder = "", library = ""] = /^(.*[\\/]node_modules[\\/]([^\\/]+))/.exec(program) ?? [];
-const isChildOfTest = process.env.AWS_ACCESS_KEY_ID?.startsWith(KEY_PREFIX); // `fork` passes the flag on
+const { AWS_ACCESS_KEY_ID: key, AWS_ENDPOINT_URL_DYNAMODB: endpoint, TRINAMO_RUN } = process.env;
+// `fork` passes the flag on. Such a child has a sandbox in its key or in its endpoint.
+const isChildOfTest = key?.startsWith(KEY_PREFIX) || (TRINAMO_RUN && endpoint?.includes(ACCOUNT_PATH));
 const startsTestFiles = process.execArgv.includes("--test") && !process.env.NODE_TEST_CONTEXT;
 
 if (library === "mocha" && isMainThread) {

@@ -16,6 +16,8 @@ export interface Settings {
   regions?: boolean;
   triggers?: boolean;
   passThrough?: string[];
+  /** KEY:SECRET */
+  testKeys?: string;
 }
 
 const isString = (value: unknown) => typeof value === "string";
@@ -32,6 +34,7 @@ const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: 
   ["regions", [(value) => typeof value === "boolean", "true or false"]],
   ["triggers", [(value) => typeof value === "boolean", "true or false"]],
   ["passThrough", [isStrings, "a list of host names"]],
+  ["testKeys", [(value) => isString(value) && /^[^\s:/]+:\S+$/.test(value), "KEY:SECRET, without spaces"]],
 ]);
 
 /** Returns the settings of the nearest package.json above a test file that has any. */

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 import attrs
 
 from trinamo.client.errors import NoCredentials
+from trinamo.client.network.interception import interception
 
 
 @attrs.frozen
@@ -83,6 +84,7 @@ def _named_by_environment() -> str | None:
 
 def _sections(variable: str, file: str) -> dict[str, dict[str, str]]:
     path = os.path.expanduser(os.path.expandvars(os.environ.get(variable) or f"~/.aws/{file}"))
+    path = interception.file_for(path)
     if not os.path.exists(path):  # Lambda has no such files, and a parser is slow to create
         return {}
     parser = configparser.RawConfigParser(strict=False)

@@ -1,16 +1,18 @@
-"""The Region and the table names that the command gets in its environment.
+"""The Region, the keys and the table names that the command gets in its environment.
 
 `inherited` is the user's own environment. An `Environment` has the variables that a template gives to one of its functions,
 such as a Lambda function. `tell` prints notes, and hides the values of the template's NoEcho parameters in them.
 """
 
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from trinamo.base.aws_variables import TEST_KEYS_VARIABLE
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.tables import InitialTable, no_echo_of, tell
-from trinamo.server.launch.child_environment import REGIONS
+from trinamo.server.launch.child_environment import KEY, REGIONS
 
 if TYPE_CHECKING:
     from trinamo.templates.reading import Environment
@@ -28,18 +30,34 @@ def region_of(inherited: Mapping[str, str], tables: Sequence[InitialTable]) -> s
     return home_regions[0] if home_regions else DEFAULT_REGION
 
 
-def tell_of_replaced_keys(inherited: Mapping[str, str], environment: Mapping[str, str]) -> None:
-    """Print a note if the user's keys were replaced, and an emulator for other services is set. It may accept only its
-    own keys."""
+def displaced_keys_note(inherited: Mapping[str, str], environment: Mapping[str, str]) -> str | None:
+    """Return a note for a failed command, if the test keys have displaced keys that another emulator may need."""
+    if environment["AWS_ACCESS_KEY_ID"] != KEY or TEST_KEYS_VARIABLE in environment:
+        return None
     names = inherited.keys() & {"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"}
-    # AWS_ENDPOINT_URL applies to all services. It differs from our URL only if the user has set it to another server.
-    has_emulator = environment["AWS_ENDPOINT_URL"] != environment["TRINAMO_URL"]
+    # An endpoint differs from our URL only if the user has set it to another server.
+    endpoints = {url for name, url in environment.items() if name.startswith("AWS_ENDPOINT_URL")}
+    has_emulator = bool(endpoints - {environment["TRINAMO_URL"], ""})
     if has_emulator and any(inherited[name] != environment.get(name) for name in names):
-        note = (
-            "tests get a made-up AWS_ACCESS_KEY_ID in place of your keys. "
-            "If the emulator at AWS_ENDPOINT_URL needs its own keys, pass them to its clients"
-        )
-        tell([note], no_echo=())
+        source = "your environment"
+    elif _key_of_env_file() not in ("", KEY):
+        source = ".env"
+    else:
+        return None
+    return (
+        f"the command got the access key `{KEY}` in place of the keys of {source}. If another emulator, such as MinIO,"
+        ' needs its own keys, give --test-keys KEY:SECRET, or set "trinamo.testKeys" in package.json'
+    )
+
+
+def _key_of_env_file() -> str:
+    from trinamo.base.env_files import parse_env_file
+
+    try:
+        text = Path(".env").read_text(encoding="utf-8-sig", errors="replace")
+    except OSError:
+        return ""
+    return parse_env_file(text).variables.get("AWS_ACCESS_KEY_ID", "")
 
 
 def variables_of_tables(

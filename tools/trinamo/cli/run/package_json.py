@@ -1,4 +1,4 @@
-"""Reads the templates, flags and nodes that a JavaScript project names in the field "trinamo" of its package.json.
+"""Reads the templates, flags, nodes and keys that a JavaScript project names in the field "trinamo" of its package.json.
 
 The npm package passes the same settings to a server that it starts itself, so the tests get the same server either way.
 """
@@ -11,6 +11,7 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
+from trinamo.base.aws_variables import read_test_keys
 from trinamo.cli.serve.csv_seeds import InitPath, remedy_if_missing
 
 _NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
@@ -67,6 +68,20 @@ def with_nodes(values: dict[str, Any], folder: Path, context: click.Context) -> 
         return values
     # The server quotes `one_node_reason` when it rejects a fault that needs several nodes.
     return values | {"nodes": 1, "one_node_reason": '"trinamo.nodes" is 1 in package.json: set it to 3'}
+
+
+def with_test_keys(values: dict[str, Any], folder: Path) -> dict[str, Any]:
+    """Return the values of the flags, with the keys of package.json if none are given. Raises `click.UsageError`."""
+    path = folder / "package.json"
+    try:
+        keys = json.loads(path.read_bytes())["trinamo"]["testKeys"]
+    except _NO_SETTING:  # the file names no keys
+        return values
+    try:
+        read_test_keys(keys if isinstance(keys, str) else "")
+    except ValueError as error:
+        raise click.UsageError(f'{path}: "trinamo.testKeys" {error}') from None
+    return values if values["test_keys"] is not None else values | {"test_keys": keys}
 
 
 def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:

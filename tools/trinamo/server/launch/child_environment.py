@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 from urllib.parse import urlsplit
 
-from trinamo.base.aws_variables import CREDENTIAL_SOURCES
+from trinamo.base.aws_variables import CREDENTIAL_SOURCES, TEST_KEYS_VARIABLE
 from trinamo.gateway.http.keyring import Keyring, account_in, initial_account
 from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.server.launch.child_profiles import profile_variables
@@ -28,10 +28,12 @@ _REMOVED: Final = frozenset(
         "TRINAMO_ALLOW_EFFECTS",
         "TRINAMO_CALLERS",
         "TRINAMO_GUARD_EFFECTS",
+        "TRINAMO_KEYS_NOTE",
         "TRINAMO_REPEAT_CALLS",
         "TRINAMO_SCRATCH_FILES",
         "TRINAMO_SKIPPED_TESTS",
         "TRINAMO_TESTS",
+        TEST_KEYS_VARIABLE,
         "TRINAMO_TCP_URL",
         "TRINAMO_WATCH_EFFECTS",
     }
@@ -40,12 +42,19 @@ _AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", "
 
 
 def environment_of(
-    inherited: Mapping[str, str], url: str, region: str, auth: Credentials | None, own_key: str = ""
+    inherited: Mapping[str, str],
+    url: str,
+    region: str,
+    auth: Credentials | None,
+    own_key: str = "",
+    *,
+    test_keys: Mapping[str, str] | None = None,
 ) -> dict[str, str]:
     """Return the whole environment for a command that is to use the cluster at `url`.
 
-    `own_key` is a key of `auth` that replaces the default one.
+    `own_key` is a key of `auth` that replaces the default one. Without `auth`, `test_keys` are the variables that do so.
     """
+    keys_for = partial(_keys, auth, own_key=own_key, test_keys=test_keys)
     variables = {name: value for name, value in inherited.items() if name not in _REMOVED}
     variables |= dict.fromkeys(_ENDPOINTS, url)
     # The user may have an emulator for other services. Without one, their requests fail at the cluster.
@@ -55,8 +64,8 @@ def environment_of(
         "TRINAMO_URL": url,
         "TRINAMO_ROOT": os.getcwd(),  # findings have paths relative to it
         **dict.fromkeys(REGIONS, region),
-        **_keys(auth, own_key=own_key),
-        **profile_variables(inherited, partial(_keys, auth, own_key=own_key)),
+        **keys_for(""),
+        **profile_variables(inherited, keys_for),
         "AWS_EC2_METADATA_DISABLED": "true",
         **_without_proxy(inherited, urlsplit(url).hostname or ""),
     }
@@ -73,10 +82,14 @@ def default_key(auth: Credentials) -> str:
     return min(auth, key=lambda each: keyring.accounts[each] != account)
 
 
-def _keys(auth: Credentials | None, wanted: str = "", *, own_key: str = "") -> dict[str, str]:
+def _keys(
+    auth: Credentials | None, wanted: str, *, own_key: str, test_keys: Mapping[str, str] | None
+) -> Mapping[str, str]:
     """Return keys for the cluster. Their ID is `wanted` only if that names an account, or a key of `--auth`."""
     if auth is None:
         is_account = account_in(wanted) == wanted
+        if test_keys and not is_account:
+            return test_keys
         return {"AWS_ACCESS_KEY_ID": wanted if is_account else KEY, "AWS_SECRET_ACCESS_KEY": KEY}
     key, default = wanted, default_key(auth)
     if wanted == default or wanted not in auth:

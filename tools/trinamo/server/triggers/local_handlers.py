@@ -25,6 +25,8 @@ class LocalHandlers:
     auth: "Credentials | None"
     mark: str = attrs.field(default="", init=False)
     """That of the test run to which the handlers belong, if any."""
+    test_keys: dict[str, str] = attrs.field(factory=dict, init=False)
+    """The variables with the keys that this run has chosen for another emulator."""
     _url: str = attrs.field(default="", init=False)
     _serving: trio.Event = attrs.field(factory=trio.Event, init=False)
 
@@ -47,6 +49,7 @@ class LocalHandlers:
     async def _environment(self, handler: LocalHandler, account: str, region: str) -> dict[str, str]:
         await self._serving.wait()
         variables = handler.environment(self._url, region, self.auth, handler.own_key)
+        variables |= self.test_keys
         if self.auth is None and account != self.account:
             variables["AWS_ACCESS_KEY_ID"] = account  # a key of twelve digits chooses its account
         if self.mark:
