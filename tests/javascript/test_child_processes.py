@@ -76,10 +76,10 @@ def test_the_mocks_and_spies_of_a_test_see_its_own_calls(project, recorder):
 AT_DEV_CLUSTER = """
 import { execFileSync } from "node:child_process";
 test("a", () => {
-  const { PATH, DEV } = process.env;
+  const { PATH, DEV_URL } = process.env;
   const scratch = { PATH, AWS_ACCESS_KEY_ID: "a", AWS_SECRET_ACCESS_KEY: "a", AWS_REGION: "us-east-1" };
   for (const options of [{}, { env: scratch }]) {
-    const output = String(execFileSync(process.execPath, ["child.cjs", DEV], options));
+    const output = String(execFileSync(process.execPath, ["child.cjs", DEV_URL], options));
     expect(output.includes(`URL, ${process.env.TRINAMO_URL},`)).toBe(process.env.IS_LISTED === "");
   }
 });
@@ -95,7 +95,9 @@ def test_a_child_changes_a_dev_cluster_only_if_that_is_listed(project, runner, i
         developer.request("PutItem", {"TableName": "notes", "Item": {"id": {"S": "work"}}})
         listed = [dev.url.replace("http://127.0.0.1", "localhost")] * is_listed
         project.configure(init="tables.json", nodes=1, passThrough=listed)
-        assert "1 passed" in project.run(*RUNNERS[runner], "dev.test", DEV=dev.url, IS_LISTED="1" * is_listed)
+        assert "1 passed" in project.run(
+            *RUNNERS[runner], "dev.test", DEV_URL=dev.url, IS_LISTED="1" * is_listed
+        )
         assert developer.request("Scan", {"TableName": "notes"})["Count"] == 2 - is_listed
 
 
