@@ -1,9 +1,9 @@
-"""The examples of docs/client/values.md."""
+"""The examples of docs/client/values.md and docs/reference/client-classes.md."""
 
 import asyncio
 import hmac
 import zlib
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from fractions import Fraction
@@ -16,12 +16,14 @@ from pydantic import BaseModel, Field, field_validator
 
 from trinamo.client import (
     Add,
+    Atomic,
     Attr,
     CannotLoad,
     Converter,
     EpochSeconds,
     NotAnAttribute,
     OmitNone,
+    Raw,
     Set,
     connect,
 )
@@ -69,6 +71,15 @@ async def expressions(products):
     assert (await products.get(key))["stock"] == 0
 
 
+async def t_strings(products):
+    await products.put({"id": "a", "price": 4})
+    db, limit = products.client, 5
+
+    cheap = await products.scan(filter=Raw(t"price < {limit}")).all()
+    found = await db.execute_statement(Statement=t"SELECT * FROM items WHERE price < {limit}")
+    assert len(cheap) == len(found["Items"]) == 1
+
+
 @dataclass
 class Ticket:
     id: str
@@ -92,9 +103,9 @@ async def undeclared_attributes(orders):
     await orders.put({"id": "a", "status": "open", "gift": True})  # Order has no field `gift`
     order = await orders.get(key, into=Order)
 
-    await orders.put(replace(order, status="paid"))  # a copy keeps `gift`
+    await orders.put(Order(order.id, "paid"))
     assert "gift" in await orders.get(key)
-    await orders.put(Order("a", "paid"))  # a new object replaces the whole item
+    await orders.put(Order(order.id, "paid"), replace=True)
     assert "gift" not in await orders.get(key)
 
 
@@ -164,6 +175,26 @@ async def derived_fields(lines):
         await lines.update(key, Set("qty", -1), into=Line)
 
 
+@dataclass
+class Post:
+    id: str
+    title: str
+    views: Annotated[int, Atomic] = 0
+
+    def __post_init__(self):
+        self.validate()
+
+    def validate(self):
+        if not self.title:
+            raise ValueError("the title is empty")
+
+
+async def counters(posts):
+    await posts.put(Post("a", "Hello"))
+    await asyncio.gather(*(posts.update(key, Add("views", 1), into=Post) for _ in range(20)))
+    assert (await posts.get(key))["views"] == 20
+
+
 fraction = Converter(dump=str, load=Fraction)
 
 
@@ -216,21 +247,40 @@ async def protected_fields(accounts):
     assert (decrypt(item["phone"]), item["api_key"]) == ("555-0100", digest("secret"))
 
 
+def decrypt_or_keep(stored):  # `encrypt` returns bytes, and older items have text
+    return decrypt(stored) if isinstance(stored, bytes) else stored
+
+
+@dataclass
+class Contact:
+    id: str
+    phone: Annotated[str, Converter(dump=encrypt, load=decrypt_or_keep)]
+
+
+async def items_from_before_the_encryption(contacts):
+    await contacts.put({"id": "a", "phone": "555-0100"})
+    await contacts.put(await contacts.get(key, into=Contact))
+    assert decrypt((await contacts.get(key))["phone"]) == "555-0100"
+
+
 @pytest.mark.parametrize(
     "example",
     [
         round_trip,
         classes,
         expressions,
+        t_strings,
         missing_attributes,
         undeclared_attributes,
         none,
         unions,
         validators,
         derived_fields,
+        counters,
         converters,
         a_dict_that_could_have_either_form,
         protected_fields,
+        items_from_before_the_encryption,
     ],
 )
 def test_example(dynamodb_url, example):
