@@ -14,8 +14,8 @@ from shards import parse_shard
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def collected(*options):
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "tests/raft", *options]
+def collected(*options, paths=("tests/raft",)):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", *paths, *options]
     output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
     return [line for line in output.splitlines() if "::" in line]
 
@@ -31,6 +31,14 @@ def test_the_shards_have_each_test_once_and_share_no_file():
     assert second
     assert sorted(first + second) == sorted(collected())
     assert files_of(first).isdisjoint(files_of(second))
+
+
+@pytest.mark.slow
+def test_the_two_pythons_of_ci_share_only_the_tests_of_the_portable_engine():
+    paths = "tests/lsm", "tests/raft/test_scripts.py", "tests/testing/test_destinations.py"
+    newest, rocksdb = (set(collected("--part", each, paths=paths)) for each in ("newest", "rocksdb"))
+    assert newest | rocksdb == set(collected(paths=paths))
+    assert {test.split("/")[1] for test in newest & rocksdb} == {"lsm"}
 
 
 @pytest.mark.parametrize("text", ["0/4", "5/4", "1/0", "-1/4", "2", "a/b", "1/2/3", ""])
