@@ -1,6 +1,6 @@
 """Records the requests of a client on their way to its cluster, and lets a test act just before a write."""
 
-import copy
+import json
 
 import attrs
 
@@ -31,7 +31,7 @@ class _Relay:
 
     async def call(self, operation, parameters):
         self.requests.sent.append(operation)
-        self.requests.parameters.append(copy.deepcopy(parameters))
+        self.requests.parameters.append(json.loads(json.dumps(parameters)))
         if self.requests.meanwhile and operation in ("PutItem", "UpdateItem", "TransactWriteItems"):
             await self.requests.meanwhile.pop()()
         if operation in self.requests.denied:

@@ -19,7 +19,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from client.rendered import item_of
-from trinamo.client import CannotLoad, Converter, EpochSeconds, NotAnAttribute, NotStored, OmitNone, mapping
+from trinamo.client import CannotLoad, Converter, EpochSeconds, NotAnAttribute, NotStored, OmitNone
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.values import from_item, to_item
 
@@ -352,13 +352,6 @@ def test_only_a_model_hides_the_fields_of_a_subclass():
     admin = Admin(name="ann", key="k")
     assert from_item(CODEC.item(Team(lead=admin))) == {"lead": {"name": "ann"}}
     assert from_item(CODEC.item(holder(Account)(admin))) == {"it": {"name": "ann", "key": "k"}}
-
-
-def test_mappings_keep_the_values_that_a_program_converts_itself():
-    cls = holder(tuple[datetime, float, set[Decimal], Color])
-    written = cls((NOON, 0.1, {Decimal("1.0")}, Color.RED))
-    assert mapping.dump(written) == {"it": [NOON, 0.1, {Decimal(1)}, "red"]}
-    assert mapping.load(cls, mapping.dump(written)) == written
 
 
 @dataclass

@@ -12,10 +12,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from trinamo.client.mapping import CannotLoad, dump, load
+from trinamo.client import CannotLoad
+from trinamo.client.codec.codec import codec_for
 from trinamo.client.values import from_item, to_item
 
 Sku = NewType("Sku", str)
+
+
+def dump(obj):
+    return from_item(to_item(obj, floats=True))
+
+
+def load(cls, mapping):
+    return codec_for().loader(cls)(to_item(mapping))
 
 
 class Color(enum.Enum):

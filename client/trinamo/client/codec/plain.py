@@ -13,7 +13,7 @@ LISTS: Final = (list, tuple, collections.deque)
 """The classes that are stored as lists."""
 
 UNCONVERTED: Final = "PYTHON"
-"""The type of a value that `trinamo.client.mapping` passes through as it is. It is never sent."""
+"""The type of a value that a read passes to its class as it is. It is never sent."""
 
 
 def from_attribute(value: Mapping[str, Any]) -> Any:
