@@ -62,7 +62,7 @@ def vote_once(polls, voter):
 def post(polls, voter):
     try:
         vote_once(polls, voter)
-    except BotoCoreError, ClientError:
+    except (BotoCoreError, ClientError):
         return {"statusCode": 503}
     return {"statusCode": 200}
 

@@ -9,7 +9,17 @@ import pytest
 import trio
 
 from client.recorded import Requests
-from trinamo.client import Add, Attr, ConditionalCheckFailed, Delete, OmitNone, Policy, Set, connect
+from trinamo.client import (
+    Add,
+    Attr,
+    ConditionalCheckFailed,
+    Delete,
+    NotAnAttribute,
+    OmitNone,
+    Policy,
+    Set,
+    connect,
+)
 from trinamo.testing import cluster
 
 KEY = {"id": "queue"}
@@ -141,3 +151,18 @@ async def test_a_filled_set_is_changed_with_one_request(autojump_clock, table):
     await table.update(KEY, Add("optional", {"c"}), Add("filled", {"c"}), into=Modeled)
     queue = await table.update(KEY, Delete("optional", {"a"}), into=Modeled)
     assert (queue.optional, queue.filled, requests.sent) == ({"b", "c"}, {"mail", "c"}, ["UpdateItem"] * 2)
+
+
+async def test_a_delete_that_leaves_elements_is_repeated_after_a_lost_response(
+    autojump_clock, running, table
+):
+    await table.put(Plain("queue", {"a", "b"}))
+    lost = running.faults.lost_answer(operation="UpdateItem", count=1)
+    assert (await table.update(KEY, Delete("optional", {"a"}), into=Plain)).optional == {"b"}
+    assert lost.fired == 1
+
+
+@pytest.mark.parametrize("change", [Add, Delete])
+async def test_an_empty_set_is_no_operand(autojump_clock, table, change):
+    with pytest.raises(NotAnAttribute, match="does not allow empty sets"):
+        await table.update(KEY, change("optional", set()), into=Plain)

@@ -118,7 +118,9 @@ def test_an_old_item_opens_with_the_load_that_the_error_and_the_changelog_show(p
         load(old)
     remedy = re.search(r"load=(lambda .*? else stored)", str(caught.value))[1]
     assert remedy in (ROOT / "CHANGELOG.md").read_text()
-    both_forms = eval(remedy, {"decrypt": vault.load, "CIPHERTEXT_PREFIX": "a:"})
+    both_forms = eval(
+        remedy, {"decrypt": vault.load, "is_ciphertext": lambda stored: stored.startswith("a:")}
+    )
     obj, load, item, old = stored(place, vault, both_forms)
     assert load(old) == obj
     vault.dump_error = PermissionError

@@ -52,6 +52,22 @@ def test_the_extra_items_of_a_typed_dict_are_converted(cls):
     assert "orchid" not in str(write_of(Set("part.pin", "orchid"), of=type(obj)))
 
 
+class Box[T](pydantic.BaseModel):
+    content: T
+
+
+def test_an_object_of_a_generic_model_takes_the_arguments_of_its_field():
+    item = item_of(holder(Box[Sealed])(Box(content="orchid")))
+    assert item == {"part": {"M": {"content": {"S": "dihcro"}}}}
+
+
+def test_the_converter_of_a_dicts_text_keys_is_not_skipped():
+    cls = holder(dict[Sealed, int])
+    for write in lambda: item_of(cls({"orchid": 1})), lambda: write_of(Set("part", {"orchid": 1}), of=cls):
+        with pytest.raises(NotAnAttribute, match="Give the whole dict a Converter"):
+            write()
+
+
 class Registry[T](dict[str, T]):
     pass
 

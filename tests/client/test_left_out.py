@@ -346,8 +346,35 @@ async def test_a_changed_nested_object_is_refused_and_its_remedy_works(autojump_
 async def test_one_of_two_elements_that_look_alike_is_not_removed(autojump_clock, table):
     await table.put({**FITTED, "tires": [tire("left", 2), {**tire("left", 2), "serial": "OTHER"}]})
     car = await table.get(KEY, into=Fitted)
-    with pytest.raises(NotAnAttribute, match=r'Remove\("tires'):
+    with pytest.raises(NotAnAttribute, match="Remove and the position"):
         await table.put(replace(car, tires=car.tires[1:]))
+
+
+async def test_an_object_that_is_moved_elsewhere_is_refused_but_a_second_one_is_added(autojump_clock, table):
+    await table.put(item := {**FITTED, "spare": None})
+    car = await table.get(KEY, into=Fitted)
+    with pytest.raises(NotAnAttribute, match=r"Fitted\.tires\[0\]: .*To move it"):
+        await table.put(replace(car, tires=car.tires[1:], spare=car.tires[0]))
+    await table.put(replace(car, tires=car.tires[:1], spare=car.tires[0]))
+    assert await table.get(KEY) == {
+        **item,
+        "tires": [tire("right", 3)],
+        "spare": {"place": "right", "bar": 3},
+    }
+
+
+@pytest.mark.parametrize(("bar", "places"), [(9, ["left", "right"]), (0, ["left"]), (1, ["right", "left"])])
+async def test_a_set_of_an_element_loses_nothing_if_the_class_rearranges_its_list(
+    autojump_clock, table, bar, places
+):
+    @dataclass
+    class Sorted(Fitted):
+        def __post_init__(self):
+            self.tires = sorted((each for each in self.tires if each.bar), key=lambda each: each.bar)
+
+    await table.put({**FITTED, "tires": [tire("right", 1), tire("left", 2)]})
+    await table.update(KEY, Set("tires[0].bar", bar), into=Sorted)
+    assert (await table.get(KEY))["tires"] == [tire(place, 2 if place == "left" else bar) for place in places]
 
 
 async def test_an_outdated_version_conflicts_although_a_nested_object_differs(autojump_clock, table):

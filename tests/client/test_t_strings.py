@@ -22,6 +22,14 @@ async def db(autojump_clock):
         yield db
 
 
+async def test_the_example_of_the_manual(autojump_clock, db):
+    goods, limit = db.table("goods"), 6
+    await goods.put({"id": "pot", "price": 20})
+    cheap = await goods.scan(filter=Raw(t"price < {limit}")).all()
+    found = await db.execute_statement(Statement=t"SELECT * FROM goods WHERE price < {limit}")
+    assert len(cheap) == len(found["Items"]) == 1
+
+
 async def test_raw_takes_values_and_attributes(autojump_clock, db):
     goods, limit, tags = db.table("goods"), Decimal("4.5"), {"green"}
     is_new = Raw(t"price > {limit} AND {Attr('status')} = :new", values={":new": "new"})

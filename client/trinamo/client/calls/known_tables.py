@@ -5,12 +5,10 @@ A put decides by its item's key. So a client that lives for one request must kno
 
 import itertools
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
+from trinamo.client.calls.operations import Operations
 from trinamo.client.errors import DynamoError
-
-if TYPE_CHECKING:
-    from trinamo.client.calls.caller import Caller
 
 ANY_TABLE: Final = ""
 """The name for a read that does not know its table, such as that of a `Schema`."""
@@ -26,7 +24,7 @@ class TableName(NamedTuple):
     address: object = None
 
     @classmethod
-    def of(cls, client: "Caller | None", table: str) -> "TableName":
+    def of(cls, client: Operations | None, table: str) -> "TableName":
         address = getattr(client, "_address", None)
         return cls(
             table.rpartition(":table/")[2], address and (address.endpoint, address.region, address.target)
@@ -63,14 +61,14 @@ def note_key(table: TableName, key: Iterable[str], *, is_new: bool = False) -> N
             _known.pop(next(iter(_known)), None)
 
 
-def note_description(client: "Caller", operation: str, response: Mapping[str, Any]) -> None:
+def note_description(client: Operations, operation: str, response: Mapping[str, Any]) -> None:
     """Take a response that describes a table. Another engine may leave out any part of it."""
     table = response.get("Table") or response.get("TableDescription") or {}
     if key := [part["AttributeName"] for part in table.get("KeySchema") or ()]:
         note_key(TableName.of(client, table.get("TableName", "")), key, is_new=operation == "CreateTable")
 
 
-async def learn_key(client: "Caller", name: str) -> tuple[str, ...]:
+async def learn_key(client: Operations, name: str) -> tuple[str, ...]:
     """Return the key attributes of a table, which is described once. They are empty if that is denied."""
     table = TableName.of(client, name)
     if key_of(table) is None:
