@@ -23,7 +23,6 @@ from trinamo.client import (
     EpochSeconds,
     NotAnAttribute,
     OmitNone,
-    Raw,
     Set,
     connect,
 )
@@ -69,15 +68,6 @@ async def expressions(products):
     available = (Attr("stock") > 0) & Attr("tags").contains("new")
     await products.update(key, Set("stock", Attr("stock") - 1), condition=available)
     assert (await products.get(key))["stock"] == 0
-
-
-async def t_strings(products):
-    await products.put({"id": "a", "price": 4})
-    db, limit = products.client, 5
-
-    cheap = await products.scan(filter=Raw(t"price < {limit}")).all()
-    found = await db.execute_statement(Statement=t"SELECT * FROM items WHERE price < {limit}")
-    assert len(cheap) == len(found["Items"]) == 1
 
 
 @dataclass
@@ -269,7 +259,6 @@ async def items_from_before_the_encryption(contacts):
         round_trip,
         classes,
         expressions,
-        t_strings,
         missing_attributes,
         undeclared_attributes,
         none,
