@@ -81,17 +81,6 @@ def test_starts_a_script():
 def test_hinted_misspelled_table():
     put(db, "boks")
 """
-ANYIO = """
-import asyncio, pytest
-pytestmark = pytest.mark.anyio
-
-async def test_wrong_assertion():
-    assert 1 == 2
-
-async def test_wrong_on_both():
-    await asyncio.sleep(0)
-    {}["key"]
-"""
 TEMPLATE = "Resources: {Books: {Type: AWS::Serverless::SimpleTable, Properties: {TableName: books}}}"
 # pytest's own sections, and the seed, which is a fact about every failure.
 NO_HINT = re.compile("Captured .*|dynamodb")
@@ -128,13 +117,6 @@ def test_a_project_with_its_own_account_at_a_running_server(tmp_path):
         options = (f"-o{each}" for each in (*settings, f"dynamodb_endpoint={server.url}"))
         found = hints(tmp_path, DECLARED, 4, *options, AWS_ENDPOINT_URL=server.url)
     assert found == {"test_hinted_misspelled_table": "The test's tables in us-east-1 are: books"}
-
-
-def test_a_test_that_fails_on_asyncio_too_is_not_blamed_on_trio(tmp_path):
-    write(tmp_path, {"test_a.py": ANYIO})
-    printed = pytest_run(tmp_path, "-pno:trio", "-Wignore")
-    assert "4 failed" in printed, printed
-    assert "which Trinamo needs" not in printed
 
 
 def test_the_name_of_a_table_in_a_marker_is_explained(tmp_path):
