@@ -47,7 +47,8 @@ def installed(cache, name, pins):
     """Return a folder with libraries, for PYTHONPATH. It is kept for later runs."""
     import fcntl  # the rest of this module runs on Windows too
 
-    folder = cache.mkdir(f"{name}-{hashlib.sha256(str(pins).encode()).hexdigest()[:8]}")
+    digest = hashlib.sha256(str(pins).encode()).hexdigest()[:8]
+    folder = cache.mkdir(f"{name}-{sys.implementation.cache_tag}-{digest}")  # each Python has its own wheels
     with (folder / "lock").open("w") as lock:  # several workers may need it
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (folder / "complete").exists():

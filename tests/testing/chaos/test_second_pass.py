@@ -15,7 +15,7 @@ from testing.fresh_project import pytest_run
 pytestmark = pytest.mark.slow
 
 BANK = {"bank.py": "bank.py", "test_bank.py": "bank_checks.py"}
-PLUGINS = ["coverage==7.10.7", "pytest-cov==7.0.0", "pytest-timeout==2.4.0"]
+PLUGINS = ["coverage==7.19.0", "pytest-cov==7.0.0", "pytest-timeout==2.4.0"]
 
 
 @pytest.fixture
