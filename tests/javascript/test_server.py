@@ -260,4 +260,6 @@ def test_a_client_of_another_emulator_keeps_the_keys_that_it_is_given(project):
         });
     """)
     output = project.run("jest", "keys.test", AWS_ENDPOINT_URL="http://127.0.0.1:9", AWS_ACCESS_KEY_ID="OWN")
-    assert "pass them to its clients" in output
+    assert ("1 passed" in output, "testKeys" in output) == (True, False), (
+        output
+    )  # only a failure gets the note
