@@ -11,12 +11,26 @@ from toolchains import needs
 
 pytestmark = pytest.mark.soak  # it needs the git history
 
+# The changelog's upgrade steps, where those docs need one: a file, its text, and the text after the step.
+UPGRADE_STEPS = [
+    (
+        "recipes/test_client_values.py",
+        'put(Order("a", "paid"))  # a new',
+        'put(Order("a", "paid"), replace=True)  # a new',
+    ),
+]
+
 
 @pytest.fixture
 def docs(tmp_path):
     if not last_release.is_in_history():
         pytest.skip("this copy lacks the git history: use a full clone, or run git fetch --unshallow")
     last_release.extract(tmp_path, "docs/recipes", "docs/examples")
+    for name, before, after in UPGRADE_STEPS:
+        file = tmp_path / "docs" / name
+        text = file.read_text(encoding="utf-8")
+        assert text.count(before) == 1, name
+        file.write_text(text.replace(before, after), encoding="utf-8")
     return tmp_path / "docs"
 
 
