@@ -200,7 +200,6 @@ async def test_the_wait_of_a_sandbox_takes_a_timeout(autojump_clock, seconds):
             r'the record \w+ \(INSERT \{"id":"bad\\u001b"\}\) fails: ValueError: no$',
         ),
         (["a", "bad"], {"retries": 99}, "a batch of 2 records fails: ValueError: no$"),
-        (["a"], {"batching_window": 60}, "records wait for its batching window of 60 s$"),
     ],
 )
 async def test_the_timeout_of_a_wait_names_what_blocks(autojump_clock, keys, settings, cause):
@@ -218,7 +217,7 @@ def test_the_waits_of_a_thread_and_of_asyncio_take_a_timeout():
     async def main():
         async with trinamo.testing.cluster(nodes=1) as cluster:
             await cluster.request("CreateTable", table())
-            trigger = await cluster.trigger("orders", print, batching_window=60)
+            trigger = await cluster.trigger("orders", Recorder(bool), retries=9999)
             await trigger.caught_up(timeout=60)
             await put(cluster, "a")
             with pytest.raises(TimeoutError, match="has not caught up"):
@@ -227,7 +226,7 @@ def test_the_waits_of_a_thread_and_of_asyncio_take_a_timeout():
     asyncio.run(main())
     with trinamo.testing.cluster_in_thread(nodes=1) as cluster:
         cluster.request("CreateTable", table())
-        trigger = cluster.trigger("orders", print, batching_window=60)
+        trigger = cluster.trigger("orders", Recorder(bool), retries=9999)
         cluster.request("PutItem", {"TableName": "orders", "Item": {"id": {"S": "a"}}})
         with pytest.raises(TimeoutError, match="has not caught up"):
             trigger.caught_up(timeout=0.05)

@@ -209,7 +209,7 @@ def test_under_way(dynamodb_functions, monkeypatch):
     monkeypatch.setattr(app, "handler", lambda *given: (began.set(), awaited.wait(), handler(*given)))
     trigger = dynamodb_functions.triggers["orders-Totals"]._trigger
     caught_up = trigger.caught_up
-    monkeypatch.setattr(trigger, "caught_up", lambda: awaited.set() or caught_up())
+    monkeypatch.setattr(trigger, "caught_up", lambda **options: awaited.set() or caught_up(**options))
     order("a")
     began.wait()
     dynamodb_functions.caught_up()

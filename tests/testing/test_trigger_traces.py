@@ -71,5 +71,6 @@ async def test_a_function_that_exits_has_failed(fail):
     async with with_orders() as cluster:
         trigger = await cluster.trigger("orders", lambda event: fail("no price"), retries=0)
         await put(cluster, "a")
-        await trigger.caught_up()
+        with pytest.raises(Exception, match=": no price"):
+            await trigger.caught_up()
         assert trigger.discarded[0].error.endswith(": no price")

@@ -83,7 +83,7 @@ async def test_records_before_a_reported_failure_count_as_processed() -> None:
         await put(cluster, *"abc")
         with capture_logs() as logs:
             trigger = await cluster.trigger("orders", failing_at_c, report_failures=True, retries=0)
-            await trigger.caught_up()
+            await trigger.caught_up(allow_discards=True)
         assert (trigger.statistics.records, trigger.statistics.discarded) == (2, 1)
     [warning] = [each for each in logs if each["log_level"] == "warning"]
     assert (warning["event"], warning["records"]) == ("trigger discarded records", 1)

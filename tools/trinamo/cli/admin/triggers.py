@@ -1,4 +1,4 @@
-"""`trinamo triggers`: lists the triggers of a running cluster, and unblocks them."""
+"""`trinamo triggers`: lists the triggers of a running cluster, unblocks them, and replays their discarded records."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -21,7 +21,7 @@ _account_option = click.option(
 @cluster_options
 @click.pass_context
 def triggers(context: click.Context, as_json: bool, url: str, token: str | None) -> None:
-    """List the triggers of a running cluster and what blocks them, or skip a record."""
+    """List the triggers of a running cluster, what blocks them, and what they have discarded."""
     if context.invoked_subcommand is not None:
         return
     found = control_request(url, token, "GET", "triggers")["triggers"]
@@ -36,9 +36,9 @@ def triggers(context: click.Context, as_json: bool, url: str, token: str | None)
     columns = ["name", "table", *places, "records", "filtered", "discarded", "failures"]
     print_table([*columns, "state"], ([*(each[name] for name in columns), _state(each)] for each in found))
     for trigger in found:
-        _explain(
-            trigger["name"], trigger["account"] if "account" in places else None, trigger.get("blocked", ())
-        )
+        account = trigger["account"] if "account" in places else None
+        _explain(trigger["name"], account, trigger.get("blocked", ()))
+        _list_discarded(trigger, account)
 
 
 def _state(trigger: Mapping[str, Any]) -> str:
@@ -51,12 +51,6 @@ def _explain(name: str, account: str | None, blocked: Sequence[Mapping[str, Any]
     """Print what blocks each shard of a trigger, and the command for the next step."""
     from trinamo.server.triggers.blockages import blockage_text
 
-    options = [] if account is None else ["--account", account]
-    context = click.get_current_context()
-    for each in filter(None, (context, context.parent)):
-        if each.get_parameter_source("url") == click.core.ParameterSource.COMMANDLINE:
-            options += ["--endpoint", each.params["url"]]
-            break
     for shard in blocked:
         click.echo(f"{printable(name)}: {blockage_text(shard)}")
         if shard["record"]:
@@ -65,14 +59,39 @@ def _explain(name: str, account: str | None, blocked: Sequence[Mapping[str, Any]
             goal, words = "To find the record", ["bisect", name]
         else:
             continue
-        click.echo(printable(f"  {goal}: {command_line(['trinamo', 'triggers', *words, *options])}"))
+        _suggest(goal, words, account)
+
+
+def _list_discarded(trigger: Mapping[str, Any], account: str | None) -> None:
+    from trinamo.server.triggers.discards import record_text
+
+    name, last = trigger["name"], trigger.get("last_discarded", ())
+    for record in last:
+        reason = record["error"] or record["condition"]
+        click.echo(printable(f"{name}: {record_text(record)} was discarded: {reason}"))
+    if last:
+        count = trigger["replayable"]
+        records = "it" if count == 1 else f"all {count:,}"
+        _suggest(f"To see {records} with the images", ["discarded", name], account)
+        _suggest(f"To deliver {records} again", ["replay", name], account)
+
+
+def _suggest(goal: str, words: Sequence[str], account: str | None) -> None:
+    options = [] if account is None else ["--account", account]
+    context = click.get_current_context()
+    for each in filter(None, (context, context.parent)):
+        if each.get_parameter_source("url") == click.core.ParameterSource.COMMANDLINE:
+            options += ["--endpoint", each.params["url"]]
+            break
+    click.echo(printable(f"  {goal}: {command_line(['trinamo', 'triggers', *words, *options])}"))
 
 
 def _request(verb: str, url: str, token: str | None, **members: str | None) -> Any:
     url, token = given_in_group("url", url), given_in_group("token", token)
     body = {name: value for name, value in members.items() if value is not None}
-    work = "the skip" if verb == "skip" else "the bisection"
-    return control_request(url, token, "POST", f"triggers/{verb}", body, seconds_max=None, work=work)
+    method = "GET" if verb == "discarded" else "POST"
+    work = "the bisection" if verb == "bisect" else f"the {verb}"
+    return control_request(url, token, method, f"triggers/{verb}", body, seconds_max=None, work=work)
 
 
 @triggers.command(epilog=examples("trinamo triggers bisect orders-Totals"))
@@ -115,3 +134,36 @@ def skip(trigger: str, event_id: str | None, account: str | None, url: str, toke
     print_json(answer["skipped"])
     told = ", and told the on-failure destination" if answer["on_failure"] else ""
     tell_terminal(f"Skipped the record {event_id}{told}.")
+
+
+@triggers.command(epilog=examples("trinamo triggers discarded orders-Totals"))
+@click.argument("trigger")
+@_account_option
+@cluster_options
+def discarded(trigger: str, account: str | None, url: str, token: str | None) -> None:
+    """Print the records that TRIGGER has discarded.
+
+    Each line is JSON, and has one record with its images, and the function's error.
+    """
+    for batch in _request("discarded", url, token, trigger=trigger, account=account)["discarded"]:
+        for record in batch.pop("records"):
+            print_json({"record": record, **batch})
+
+
+@triggers.command(epilog=examples("trinamo triggers replay orders-Totals"))
+@click.argument("trigger")
+@_account_option
+@cluster_options
+def replay(trigger: str, account: str | None, url: str, token: str | None) -> None:
+    """Deliver the discarded records of TRIGGER again.
+
+    The function gets one record in each call, the oldest first. A record that fails again stays discarded.
+    """
+    answer = _request("replay", url, token, trigger=trigger, account=account)
+    replayed, left = answer["replayed"], answer["left"]
+    if left:
+        reason = answer["error"] or "the trigger was stopped or reset"
+        raise click.ClickException(
+            printable(f"replayed {replayed:,} of {replayed + left:,} records: {reason}")
+        )
+    click.echo(f"Replayed {replayed:,} {'record' if replayed == 1 else 'records'}.")

@@ -10,14 +10,14 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 import attrs
-import orjson
 
 from trinamo.base import Tree
 from trinamo.base.text import printable
 from trinamo.gateway.control_errors import BadControlRequest
+from trinamo.server.triggers.discards import record_summary, record_text
 from trinamo.server.triggers.shard_reader import Pause
 from trinamo.triggers import Delivery
-from trinamo.triggers.delivery import Record, sequence_number
+from trinamo.triggers.delivery import Record
 
 SKIPPED_KEPT: Final = 100  # a request fetches its record at once
 
@@ -29,6 +29,7 @@ class Failure:
     records: tuple[Record, ...]
     error: str
     was_invoked: bool = True
+    has_loaded: bool = True
     is_alone: bool = False
     """Whether the call had only one record."""
     is_reported: bool = False
@@ -113,7 +114,7 @@ class Blockages:
         if (failure := batch.failure) is None:
             return None
         if not failure.was_invoked:
-            reason = f"the function cannot be reached: {failure.error}"
+            reason = f"the function {_not_invoked_text(failure.has_loaded)}: {failure.error}"
         elif failure.is_alone and (other := _id_of(failure.records[0])) not in batch.to_skip:
             reason = f"the record {other} is the one that blocks the trigger: {failure.error}"
         else:
@@ -126,30 +127,28 @@ def _id_of(record: Record) -> str:
     return str(record["eventID"])
 
 
+def _not_invoked_text(has_loaded: bool) -> str:
+    return "cannot be reached" if has_loaded else "does not load"
+
+
 def _shown(shard: str, failure: Failure) -> Tree:
     culprit = failure.culprit
     return {
         "shard": shard,
         "records": len(failure.records),
         "invoked": failure.was_invoked,
+        "loaded": failure.has_loaded,
         "error": failure.error,
-        "record": culprit
-        and {
-            "eventID": _id_of(culprit),
-            "eventName": culprit["eventName"],
-            "Keys": culprit["dynamodb"]["Keys"],
-            "SequenceNumber": sequence_number(culprit),
-        },
+        "record": culprit and record_summary(culprit),
     }
 
 
 def blockage_text(shown: Mapping[str, Any]) -> str:
     """Return one line for an entry of `Blockages.show`."""
     if not shown["invoked"]:
-        cause = "its function cannot be reached"
+        cause = f"its function {_not_invoked_text(shown.get('loaded', True))}"
     elif record := shown["record"]:
-        key = {name: value for name, typed in record["Keys"].items() for value in typed.values()}
-        cause = f"the record {record['eventID']} ({record['eventName']} {orjson.dumps(key).decode()}) fails"
+        cause = f"{record_text(record)} fails"
     else:
         cause = f"a batch of {shown['records']:,} records fails"
     return printable(f"{cause}: {shown['error']}")

@@ -6,6 +6,7 @@ data directory.
 Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start TABLE".
 All sequence numbers have the same length, and "finished" sorts after them, so a checkpoint always increases as a string.
 The item "group NAME" | "names" has the `record` of a group of triggers, as JSON (`stored_names`).
+The table also has the triggers' discarded records (`discards`).
 """
 
 import itertools
@@ -133,11 +134,26 @@ class Checkpoints:
         self._checkpoints[trigger, shard] = FINISHED
         self._unsaved.discard((trigger, shard))
 
+    async def read_discarded(self, trigger: str) -> dict[str, str]:
+        """Return the parts of a trigger's discarded records, in the order of their keys. Raises `ApiError`."""
+        assert self._ask is not None
+        name = await self._stored_name(self._ask, trigger)
+        return await self._query(self._ask, f"discarded {name}", "json")
+
+    async def write_discarded(self, trigger: str, key: str, part: str | None) -> None:
+        """Store a part of a discarded record, or delete it. Raises `ApiError`."""
+        assert self._ask is not None
+        name = await self._stored_name(self._ask, trigger)
+        item = {"trigger": {"S": f"discarded {name}"}, "shard": {"S": key}}
+        if part is None:
+            await self._write(self._ask, "DeleteItem", {"Key": item})
+        else:
+            await self._write(self._ask, "PutItem", {"Item": item | {"json": {"S": part}}})
+
     async def _save(self, trigger: str, shard: str, at: str) -> bool:
         if self._ask is None:
             return True
         request = {
-            "TableName": CHECKPOINT_TABLE,
             # A write without an answer may be applied late. It must not move the checkpoint back.
             "ConditionExpression": "attribute_not_exists(#at) OR #at <= :at",
             "ExpressionAttributeNames": {"#at": "at"},
@@ -146,7 +162,7 @@ class Checkpoints:
         try:
             name = await self._stored_name(self._ask, trigger)
             item = {"trigger": {"S": name}, "shard": {"S": shard}, "at": {"S": at}}
-            await self._put(self._ask, request | {"Item": item})
+            await self._write(self._ask, "PutItem", request | {"Item": item})
             await self._stored_name(self._ask, trigger)  # the put may have created the table again
         except ApiError as error:
             if error.code != "ConditionalCheckFailedException":  # otherwise the stored checkpoint is later
@@ -185,7 +201,7 @@ class Checkpoints:
             else:
                 group.stored_names, group.record = await self._adopt_numbered(ask, group)
         item = key | {"record": {"S": orjson.dumps(group.record).decode()}}
-        await self._put(ask, {"TableName": CHECKPOINT_TABLE, "Item": item})
+        await self._write(ask, "PutItem", {"Item": item})
         group.is_saved = True
 
     async def _adopt_numbered(self, ask: Ask, group: _Group) -> tuple[dict[str, str], GroupRecord]:
@@ -215,30 +231,31 @@ class Checkpoints:
             is_latest = mapping.starting_position is StartingPosition.LATEST
             for shard, at in earliest(found, starts_at_latest=is_latest).items():
                 item = {"trigger": {"S": stored_names[name]}, "shard": {"S": shard}, "at": {"S": at}}
-                await self._put(ask, {"TableName": CHECKPOINT_TABLE, "Item": item})
+                await self._write(ask, "PutItem", {"Item": item})
         _log.warning(
             "triggers may get records again, because an earlier release did not store which position is whose",
             triggers=", ".join(group.triggers),
         )
         return stored_names, record
 
-    async def _put(self, ask: Ask, request: dict[str, Any]) -> None:
+    async def _write(self, ask: Ask, operation: str, request: dict[str, Any]) -> None:
         """Write an item. A reset, a restore or a user may have removed the table, which is then created again."""
+        request = request | {"TableName": CHECKPOINT_TABLE}
         try:
-            await ask("PutItem", request)
+            await ask(operation, request)
         except ApiError as error:
             if error.code != "ResourceNotFoundException":
                 raise
             await self._create_table(ask)
-            await ask("PutItem", request)
+            await ask(operation, request)
 
     async def _load(self, ask: Ask, trigger: str) -> None:
         for shard, at in (await self._query(ask, await self._stored_name(ask, trigger))).items():
             self._checkpoints[trigger, shard] = at
         self._loaded.add(trigger)
 
-    async def _query(self, ask: Ask, stored_name: str) -> dict[str, str]:
-        """Return the checkpoints under a name, by shard."""
+    async def _query(self, ask: Ask, stored_name: str, attribute: str = "at") -> dict[str, str]:
+        """Return an attribute of the items under a name, by sort key."""
         found: dict[str, str] = {}
         request: dict[str, Any] = {
             "TableName": CHECKPOINT_TABLE,
@@ -255,7 +272,7 @@ class Checkpoints:
                     raise
                 await self._create_table(ask)
                 continue
-            found |= {item["shard"]["S"]: item["at"]["S"] for item in answer["Items"]}
+            found |= {item["shard"]["S"]: item[attribute]["S"] for item in answer["Items"]}
             if "LastEvaluatedKey" not in answer:
                 return found
             request["ExclusiveStartKey"] = answer["LastEvaluatedKey"]

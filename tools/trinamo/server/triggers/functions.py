@@ -36,9 +36,18 @@ _TIMED_OUT: Final = re.compile(
 class FunctionFailed(Exception):
     """A call failed; `str(error)` says why in one line."""
 
+    @property
+    def of_handler(self) -> Exception:
+        """The exception of a handler in this process, or else this one. Others, such as SystemExit, would end the event loop."""
+        return self.__cause__ if isinstance(self.__cause__, Exception) else self
+
 
 class NotInvoked(FunctionFailed):
     """The call was throttled, or did not reach the function for another reason."""
+
+
+class NotLoaded(NotInvoked):
+    """The function's code did not load. Lambda would still run the last deployment, so this uses up no retry either."""
 
 
 @attrs.frozen

@@ -4,15 +4,18 @@ After each part of a batch that was processed or discarded, a checkpoint is writ
 least once. `trinamo.triggers.delivery` decides which records the next call gets.
 """
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 import attrs
 
 from trinamo.base.log import Logger
+from trinamo.base.text import printable
+from trinamo.model.requests.errors import ApiError
 from trinamo.server.triggers.blockages import Batch, Blockages, Failure
-from trinamo.server.triggers.functions import Function, FunctionFailed, NotInvoked
-from trinamo.server.triggers.shard_reader import WAIT_S, Pause, TriggerContext
+from trinamo.server.triggers.discards import DiscardedRecords, Discards, Kept, keys_text
+from trinamo.server.triggers.functions import Function, FunctionFailed, NotInvoked, NotLoaded
+from trinamo.server.triggers.shard_reader import FAILURES_BEFORE_WARNING, WAIT_S, Pause, TriggerContext
 from trinamo.triggers import (
     Delivery,
     Discarded,
@@ -26,12 +29,12 @@ from trinamo.triggers.events import lambda_record
 
 RETRY_MIN_S: Final = 0.05
 RETRY_MAX_S: Final = 10.0
-DISCARDED_KEPT: Final = 100
 STUCK_CALLS: Final = 3
 """If so many calls with the same records fail in a row, the function probably has a bug."""
 FEW_RETRIES: Final = 5  # their pauses take about 1.5 seconds
 STUCK_NOT_INVOKED: Final = 7
 """If so many calls in a row do not reach the function, which takes 3 seconds, it probably is not there."""
+_REPORTED: Final = "the function reported failures"
 
 _log = Logger("trinamo.node")
 
@@ -48,15 +51,6 @@ class Statistics:
     records: int = 0
     discarded: int = 0
     not_invoked: int = 0
-
-
-@attrs.frozen
-class DiscardedRecords:
-    """Discarded records, Lambda's description of them, and the error of the last call, None if there was no call."""
-
-    note: dict[str, Any]
-    records: tuple[Record, ...]
-    error: str | None
 
 
 class Invoker:
@@ -78,8 +72,9 @@ class Invoker:
         A wait for several triggers repeats until this stays the same, because a function may write to a table whose
         trigger was already waited for. The count of calls cannot show that, since it rises before the call's writes.
         """
-        self.discarded: list[DiscardedRecords] = []
-        """The last `DISCARDED_KEPT` discards."""
+        self.discards = Discards(trigger, context.checkpoints)
+        self.unreported: BaseException | None = None
+        """The error of the first discard that no destination has taken, and no wait has raised or allowed."""
         self.stuck: dict[str, BaseException] = {}
         """The shards whose records fail in every call and are retried without limit, and the last exception of each."""
         self.failed_calls: dict[str, int] = {}
@@ -104,6 +99,13 @@ class Invoker:
         ends_soon = is_invoked and 0 <= self._mapping.retries_max <= FEW_RETRIES
         return self.failed_calls.get(shard_id, 0) >= STUCK_CALLS and not ends_soon
 
+    def retry_stuck(self) -> None:
+        """Call the function again now for each stuck shard, since it may have been repaired."""
+        for shard_id in self.stuck:
+            if (batch := self.blockages.batches.get(shard_id)) is not None:
+                batch.pause.end()
+        self.stuck.clear()
+
     def forget_shards(self) -> None:
         """Forget the failures of a stream that has ended."""
         self.stuck.clear()
@@ -124,7 +126,7 @@ class Invoker:
 
     async def _deliver(self, batch: Batch, stream_arn: str, shard_id: str, following: str | None) -> None:
         delivery, checkpoints = batch.delivery, self._context.checkpoints
-        error: str | None = None
+        error: FunctionFailed | None = None
         pause_s = RETRY_MIN_S
         while not delivery.over:
             unfinished = len(delivery.unfinished)
@@ -158,7 +160,7 @@ class Invoker:
 
     async def _call(
         self, batch: Batch, stream_arn: str, shard_id: str
-    ) -> tuple[str | None, Discarded | None]:
+    ) -> tuple[FunctionFailed | None, Discarded | None]:
         """Call the function with the next part. Returns its error, if any, and the records that are discarded because of it."""
         delivery = batch.delivery
         records = delivery.next()
@@ -166,27 +168,28 @@ class Invoker:
         not_invoked = self._not_invoked.pop(shard_id, 0)
         self.statistics.calls += 1
         first_failed: str | None = None
-        error: str | None = None
-        raised: BaseException | None = None
+        error: FunctionFailed | None = None
+        has_raised = False
         self.stuck.pop(shard_id, None)
         try:
             reply = await self._function(lambda_event(records, stream_arn), self._request_id())
         except NotInvoked as failure:
             delivery.not_invoked()
-            batch.failure = Failure(records, str(failure), was_invoked=False)
+            has_loaded = not isinstance(failure, NotLoaded)
+            batch.failure = Failure(records, str(failure), was_invoked=False, has_loaded=has_loaded)
             self.statistics.not_invoked += 1
-            self._not_invoked[shard_id] = not_invoked + 1
-            self._record_failure(str(failure), len(records), warns=not_invoked + 1 == STUCK_NOT_INVOKED)
-            if not_invoked + 1 >= STUCK_NOT_INVOKED and self._mapping.record_age_max_s == -1:
+            calls = self._not_invoked[shard_id] = not_invoked + 1
+            calls_max = STUCK_NOT_INVOKED if has_loaded else STUCK_CALLS
+            self._record_failure(failure, len(records), warns=calls == calls_max)
+            if calls >= calls_max and (self._mapping.record_age_max_s == -1 or not has_loaded):
                 self._record_stuck(shard_id, failure)
-            return str(failure), None
+            return failure, None
         except FunctionFailed as failure:
-            error, cause = str(failure), failure.__cause__
-            raised = cause if isinstance(cause, Exception) else failure  # others would end the event loop
+            error, has_raised = failure, True
         else:
             if self._mapping.report_failures:
                 first_failed = read_reply(reply, numbers)
-                error = None if first_failed is None else "the function reported failures"
+                error = None if first_failed is None else FunctionFailed(_REPORTED)
         if error is None:
             self.statistics.records += len(records)
             delivery.succeeded()
@@ -201,34 +204,73 @@ class Invoker:
         self.statistics.records += processed
         is_skipped = is_alone and records[0]["eventID"] in batch.to_skip
         discarded = delivery.skip() if is_skipped else delivery.failed(first_failed or None)
-        left = Failure(records[processed:], error, is_alone=is_alone, is_reported=is_reported)
+        left = Failure(records[processed:], str(error), is_alone=is_alone, is_reported=is_reported)
         batch.failure = left if discarded is None else None
         self._record_failure(error, len(records), warns=delivery.calls == STUCK_CALLS and not is_skipped)
         is_lasting = delivery.calls >= STUCK_CALLS and self._mapping.retries_forever and not is_skipped
-        if raised is not None and is_lasting:
-            self._record_stuck(shard_id, raised)
+        if has_raised and is_lasting:
+            self._record_stuck(shard_id, error.of_handler)
         return error, discarded
 
-    def _record_failure(self, error: str, records: int, *, warns: bool) -> None:
+    async def redeliver(self, kept: Kept) -> None:
+        """Call the function with one discarded record, and forget that record unless this raises `FunctionFailed`."""
+        self.statistics.calls += 1
+        try:
+            reply = await self._function(lambda_event([kept.record], kept.stream_arn), self._request_id())
+            if (
+                self._mapping.report_failures
+                and read_reply(reply, [sequence_number(kept.record)]) is not None
+            ):
+                raise FunctionFailed(_REPORTED)
+        except FunctionFailed as failure:
+            self._record_failure(failure, 1, warns=False)
+            raise
+        self.statistics.records += 1
+        self.finished_records += 1
+        self.discards.remove(kept)
+        await self._until_stored(self.discards.save)
+
+    async def load_discards(self) -> None:
+        await self._until_stored(self.discards.load)
+
+    async def _until_stored(self, request: Callable[[], Awaitable[None]]) -> None:
+        clock, failures = self._context.clock, 0
+        while True:
+            try:
+                return await request()
+            except ApiError as error:
+                failures += 1
+                if failures == FAILURES_BEFORE_WARNING:
+                    _log.warning(
+                        "trigger waits for its table of discarded records",
+                        trigger=self._trigger,
+                        reason=str(error),
+                    )
+                await clock.sleep_until(clock.monotonic() + WAIT_S)
+
+    def _record_failure(self, error: FunctionFailed, records: int, *, warns: bool) -> None:
         self.statistics.failures += 1
-        self.last_error = error
-        _log.info("trigger's function failed", trigger=self._trigger, records=records, reason=error)
+        reason = self.last_error = str(error)
+        _log.info("trigger's function failed", trigger=self._trigger, records=records, reason=reason)
         if warns:
-            _log.warning("trigger keeps failing", trigger=self._trigger, reason=error)
+            _log.warning("trigger keeps failing", trigger=self._trigger, reason=reason)
 
     def _record_stuck(self, shard_id: str, raised: BaseException) -> None:
         self.stuck[shard_id] = raised
         self._on_stuck()
 
-    async def _discard(self, discarded: Discarded, stream_arn: str, shard_id: str, error: str | None) -> bool:
-        """Report discarded records to the destination for failures. Returns whether one has taken the report."""
-        self.statistics.discarded += len(discarded.records)
+    async def _discard(
+        self, discarded: Discarded, stream_arn: str, shard_id: str, error: FunctionFailed | None
+    ) -> bool:
+        """Keep discarded records, and report them to the destination for failures. Returns whether one has taken the report."""
+        reason, keys = None if error is None else str(error), keys_text(discarded.records)
         _log.warning(
             "trigger discarded records",
             trigger=self._trigger,
             records=len(discarded.records),
+            keys=keys,
             condition=discarded.condition,
-            reason=error,
+            reason=reason,
         )
         request_id = self._request_id()
         note = discarded_event(
@@ -240,8 +282,21 @@ class Invoker:
             request_id=request_id,
             now_s=self._context.wall(),
         )
-        kept = self.discarded[1 - DISCARDED_KEPT :]
-        self.discarded = [*kept, DiscardedRecords(note, discarded.records, error)]
+        self.discards.add(DiscardedRecords(note, discarded.records, reason))
+        await self._until_stored(self.discards.save)
+        self.statistics.discarded += len(discarded.records)
+        is_forwarded = await self._forward(note, request_id)
+        if not is_forwarded and discarded.condition != SKIPPED and self.unreported is None:
+            self.unreported = (error or FunctionFailed("the records were too old")).of_handler
+            self.unreported.add_note(
+                printable(
+                    f"The trigger {self._trigger} has discarded the records of {keys} ({discarded.condition}). "
+                    "If the test expects that, call caught_up(allow_discards=True)."
+                )
+            )
+        return is_forwarded
+
+    async def _forward(self, note: dict[str, Any], request_id: str) -> bool:
         if self._on_failure is None:
             return False
         try:

@@ -1,4 +1,4 @@
-"""The control requests `/_trinamo/triggers`: the list of triggers, and the ways to unblock one."""
+"""The control requests `/_trinamo/triggers`: the list of triggers, the ways to unblock one, and its discarded records."""
 
 from collections.abc import Awaitable, Callable
 from typing import Final
@@ -50,14 +50,14 @@ def trigger_routes(
             raise BadControlRequest(f"{len(named)} accounts have a trigger {name}: choose one with --account")
         return named[0]
 
-    async def unblock(request: ControlRequest, *required: str) -> Tree:
+    async def operate(request: ControlRequest, verb: str, *required: str) -> Tree:
         _check_members(request.parameters, *required)
         trigger, deadline = await find(request), clock.monotonic() + WAIT_MAX_S
-        target = {"name": trigger["name"], "account": trigger.get("account")}
+        target = {"name": trigger["name"], "account": trigger.get("account"), "verb": verb}
         event_id, begins = request.parameters.get("record"), True
         # The function's calls may take longer than a call of another process may, so the outcome is polled.
         while clock.monotonic() < deadline:
-            answers = await everywhere("unblock trigger", **target, event_id=event_id, begins=begins)
+            answers = await everywhere("operate trigger", **target, event_id=event_id, begins=begins)
             if (answer := next(filter(None, answers), None)) is None:
                 raise BadControlRequest(
                     f"the trigger {trigger['name']} has stopped meanwhile: `trinamo triggers` shows its state"
@@ -81,16 +81,30 @@ def trigger_routes(
         Route(
             "POST",
             "triggers/bisect",
-            lambda request: unblock(request, "trigger"),
+            lambda request: operate(request, "bisect", "trigger"),
             Scope.OWN_ACCOUNT,
             summary="Splits the failing batches of a `trigger`, until one record fails alone.",
         ),
         Route(
             "POST",
             "triggers/skip",
-            lambda request: unblock(request, "trigger", "record"),
+            lambda request: operate(request, "skip", "trigger", "record"),
             Scope.OWN_ACCOUNT,
             summary="Skips the `record` with this event ID if it blocks a `trigger`, and returns it.",
+        ),
+        Route(
+            "GET",
+            "triggers/discarded",
+            lambda request: operate(request, "discarded", "trigger"),
+            Scope.OWN_ACCOUNT,
+            summary="Lists the discarded records of a `trigger`, in batches with their error.",
+        ),
+        Route(
+            "POST",
+            "triggers/replay",
+            lambda request: operate(request, "replay", "trigger"),
+            Scope.OWN_ACCOUNT,
+            summary="Gives the function of a `trigger` each discarded record again, and counts those that are `left`.",
         ),
     ]
 

@@ -27,8 +27,10 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED
+from trinamo.server.triggers.discards import DiscardedRecords
 from trinamo.server.triggers.functions import Function
-from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
+from trinamo.server.triggers.invoker import Invoker, Statistics
+from trinamo.server.triggers.replay import Replay
 from trinamo.server.triggers.shard_reader import (
     FAILURES_BEFORE_WARNING,
     WAIT_S,
@@ -113,6 +115,8 @@ class Trigger:
         self._readers: dict[str, ShardReader] = {}
         self._stream: _Stream | None = None
         self._lacks_stream = False
+        self._nursery: trio.Nursery | None = None
+        self._replay: Replay | None = None  # the last one
         self._open_shards = 0  # the readers that have not reached the end of their shard
 
     def __repr__(self) -> str:
@@ -125,8 +129,8 @@ class Trigger:
 
     @property
     def discarded(self) -> list[DiscardedRecords]:
-        """The last hundred discards."""
-        return self._invoker.discarded
+        """The discarded records that `replay` would deliver, in their batches."""
+        return self._invoker.discards.batches()
 
     @property
     def is_idle(self) -> bool:
@@ -140,6 +144,8 @@ class Trigger:
             "name": self.name,
             "table": self.table,
             **counts,
+            "replayable": len(self._invoker.discards),
+            "last_discarded": self._invoker.discards.show_last(),
             "last_error": self._invoker.last_error,
             "blocked": self._invoker.blockages.show(),
             "lacks_stream": self._lacks_stream,
@@ -180,12 +186,13 @@ class Trigger:
                 "trigger did not find the latest record; it skips writes until it does", trigger=self.name
             )
 
-    async def caught_up(self, timeout: float | None = None) -> None:
+    async def caught_up(self, timeout: float | None = None, *, allow_discards: bool = False) -> None:
         """Return when all changes written before this call have been processed or discarded.
 
-        If the function raises an exception in every call for the same records, and these are retried without limit, the
-        exception is raised here. So is the error of a URL that cannot be reached, and that of an upstream that keeps
-        denying access to the stream. After `timeout` seconds, it raises `TimeoutError`, which names what blocks the trigger.
+        It raises the function's exception if the same records fail again and again. It also raises that exception, once,
+        if records were discarded, unless `allow_discards` is true or `on_failure` has taken them. It raises the error of a
+        URL that cannot be reached, and that of an upstream that keeps denying access to the stream. After `timeout`
+        seconds, it raises `TimeoutError`, which names what blocks the trigger.
         """
         check_timeout(timeout)
         clock = self._context.clock
@@ -193,6 +200,31 @@ class Trigger:
             await self._catch_up()
         elif not await move_on_at(clock, clock.monotonic() + timeout, self._catch_up):
             raise TimeoutError(self._why_late(timeout))
+        error, self._invoker.unreported = self._invoker.unreported, None
+        if error is not None and not allow_discards:
+            raise error
+
+    async def replay(self) -> int:
+        """Give the function each discarded record again, and return their number.
+
+        If a call fails, its record stays discarded, and the function's exception is raised at the end.
+        """
+        replay = self._begin_replay()
+        await replay.ended.wait()
+        if replay.failure is not None:
+            raise replay.failure.of_handler
+        if replay.left:
+            raise RuntimeError(f"the trigger {self.name} was stopped or reset during the replay")
+        return replay.replayed
+
+    def _begin_replay(self) -> Replay:
+        """Return the replay in progress, or a new one. It ends with the trigger, and not with the request for it."""
+        if self._replay is None or self._replay.ended.is_set():
+            if self._nursery is None:
+                raise RuntimeError(f"the trigger {self.name} is not running")
+            self._replay = Replay()
+            self._nursery.start_soon(self._replay.run, self._invoker.discards, self._invoker.redeliver)
+        return self._replay
 
     def _why_late(self, seconds: float) -> str:
         """Return one line that says why the trigger has not caught up."""
@@ -205,8 +237,6 @@ class Trigger:
             cause += ": it may be slow, or may keep writing to its own table"
         elif unreadable:
             cause = f"it cannot read the stream: {unreadable[0]}"
-        elif self.mapping.batching_window_s and any(each.has_batch for each in self._readers.values()):
-            cause = f"records wait for its batching window of {self.mapping.batching_window_s:g} s"
         else:
             cause = "it is still reading the stream"
         return printable(f"the trigger {self.name} has not caught up within {seconds:g} s, because {cause}")
@@ -226,12 +256,14 @@ class Trigger:
         """Return when every shard has been read to its present end, by reads that began after this call."""
         earlier = {each: each.count + 1 for each in self._read_failures()}  # one request may be under way
         generation = self._read_again()
-        while not self._scope.cancel_called and not self._was_idle_since(generation):
-            for exception in self._invoker.stuck.values():
-                raise exception
-            await self._progress.changed.wait()
-            if self._context.remote is not None:
-                self._raise_denial(earlier)
+        self._invoker.retry_stuck()
+        with self._progress.flushing(math.inf):
+            while not self._scope.cancel_called and not self._was_idle_since(generation):
+                for exception in self._invoker.stuck.values():
+                    raise exception
+                await self._progress.changed.wait()
+                if self._context.remote is not None:
+                    self._raise_denial(earlier)
 
     def _read_again(self) -> int:
         """End all pauses between reads, and return the generation of the next reads."""
@@ -293,8 +325,7 @@ class Trigger:
             await self._context.wait_for_stream(self.table)
         earlier = {each: each.count for each in self._read_failures()}
         generation = self._read_again()
-        progress.flushes.append(before)
-        try:
+        with progress.flushing(before):
             while self._may_have_records(before) and not self._is_drained(generation, before):
                 if any(
                     each.count - earlier.get(each, 0) > DRAIN_FAILURES_MAX for each in self._read_failures()
@@ -304,8 +335,6 @@ class Trigger:
                     )
                     return
                 await move_on_at(clock, clock.monotonic() + DRAIN_CHECK_S, progress.changed.wait)
-        finally:
-            progress.flushes.remove(before)
 
     def _is_drained(self, generation: int, before: float) -> bool:
         failing = set(self._invoker.failed_calls)  # a test may want such records to exceed their maximum age
@@ -319,7 +348,9 @@ class Trigger:
 
     def _continue_from(self, statistics: Statistics, discarded: list[DiscardedRecords]) -> None:
         """Begin with a copy of the counts of an earlier trigger."""
-        self._invoker.statistics, self._invoker.discarded = attrs.evolve(statistics), list(discarded)
+        self._invoker.statistics = attrs.evolve(statistics)
+        for batch in discarded:
+            self._invoker.discards.add(batch)
 
     def _leave_removed_stream(self) -> None:
         """Drop the batches of the present stream if its table was replaced. The new table's stream may have the same ARN."""
@@ -351,9 +382,11 @@ class Trigger:
         self.is_running = True
         try:
             with self._scope:
-                await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
+                await self._invoker.load_discards()
+                async with trio.open_nursery() as self._nursery:
+                    await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
         finally:
-            self.is_running = False
+            self.is_running, self._nursery = False, None
             self._announce_stop()
 
     async def _read_streams(self) -> None:

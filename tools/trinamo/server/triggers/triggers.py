@@ -23,11 +23,13 @@ import trio
 from trinamo.base.log import Logger
 from trinamo.base.nesting import load_json
 from trinamo.base.text import decode_text, printable
+from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller, current_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.discards import DiscardedRecords
 from trinamo.server.triggers.draining import ADVANCE_RISK, COPY_RISK, drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
-from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
+from trinamo.server.triggers.invoker import Statistics
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger
@@ -348,26 +350,39 @@ class Triggers:
         return [each for each in self._all if each.name not in self._permanent]
 
     def reset(self) -> None:
-        """Remove the triggers that were added later, and all checkpoints, because all tables were removed."""
+        """Remove the triggers that were added later, and all checkpoints and discarded records, because all tables were removed."""
         for trigger in self._added():
             self.remove(trigger)
         self._context.checkpoints.clear()
+        for trigger in self._all:
+            trigger._invoker.discards.clear()
 
-    def unblock(
-        self, name: str, account: str | None, event_id: str | None, begins: bool
+    def operate(
+        self, name: str, account: str | None, verb: str, event_id: str | None, begins: bool
     ) -> dict[str, Any] | None:
-        """Begin a skip or a bisection, or only look at its outcome. Returns None if the trigger is not in this process."""
+        """Begin a request of `routes`, or only look at its `outcome`. Returns None if the trigger is not in this process."""
         for trigger, place in self._places.items():
             if (trigger.name, place.get("account")) == (name, account):
-                blockages = trigger._invoker.blockages
-                if begins:
-                    blockages.begin(event_id)
-                return {"outcome": blockages.outcome(event_id)}
+                return {"outcome": _outcome(trigger, verb, event_id, begins=begins)}
         return None
 
     def show(self) -> list[dict[str, Any]]:
         """Return all triggers as JSON."""
         return [trigger.show() | place for trigger, place in self._places.items()]
+
+
+def _outcome(trigger: Trigger, verb: str, event_id: str | None, *, begins: bool) -> dict[str, Any] | None:
+    if verb == "discarded":
+        return {"discarded": [each.show() for each in trigger.discarded]}
+    if verb == "replay":
+        try:
+            replay = trigger._begin_replay() if begins or trigger._replay is None else trigger._replay
+        except RuntimeError as error:
+            raise BadControlRequest(str(error)) from None
+        return replay.show() if replay.ended.is_set() else None
+    if begins:
+        trigger._invoker.blockages.begin(event_id)
+    return trigger._invoker.blockages.outcome(event_id)
 
 
 # The command line

@@ -207,14 +207,16 @@ def _read_triggers(logical_id: str, kind: str, resource: Node) -> None:
         with reading.optional("this event source mapping"):
             properties = resource["Properties"]
             if properties["StartingPosition"].value is not None and exists(resource):  # a queue has none
-                with resource.accounted("", *OF_EVERY_RESOURCE, "FunctionName") as watched:
+                with resource.accounted(
+                    "", *OF_EVERY_RESOURCE, "FunctionName", "DestinationConfig"
+                ) as watched:
                     _read_mapping(watched, "EventSourceArn", _function(properties["FunctionName"]))
     elif kind == "AWS::Serverless::Function":
         with reading.optional(f"a part of {logical_id}"):
             for _, member in resource["Properties"]["Events"].entries():
                 with reading.optional(f"an event of {logical_id}"):
                     if member()["Type"].value == "DynamoDB" and exists(resource):
-                        with member().accounted("", "Type", "FunctionName") as watched:
+                        with member().accounted("", "Type", "FunctionName", "DestinationConfig") as watched:
                             _read_mapping(watched, "Stream", logical_id)
 
 
@@ -257,9 +259,5 @@ def _read_mapping(mapping: Node, stream: str, function: str) -> None:
         with suppress(Unresolved):  # the logical id is enough to name it
             names += filter(None, [resource["Properties"]["FunctionName"].evaluate()])
     settings = {name: properties[name].evaluate() for name in TRIGGER_SETTINGS}
-    if properties["DestinationConfig"].value is not None:
-        template.reading.note(
-            f"{properties['DestinationConfig'].source}: triggers do not support this destination"
-        )
     find = partial(declared_function, template, function)
     add_trigger(template.reading, properties.source, table, map(str, names), settings, find)

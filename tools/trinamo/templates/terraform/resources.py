@@ -329,7 +329,9 @@ def read_mapping(
     table = table_of_stream(_get(mapping, "event_source_arn"))
     if table is None:
         return
-    with reading.accounted(mapping, source, "", ("event_source_arn", *_IRRELEVANT_TO_MAPPINGS)) as watched:
+    with reading.accounted(
+        mapping, source, "", ("event_source_arn", "destination_config", *_IRRELEVANT_TO_MAPPINGS)
+    ) as watched:
         _add_mapping(reading, source, table, watched, names, find)
 
 
@@ -351,7 +353,5 @@ def _add_mapping(
         settings[name] = settings[name] or None  # a state has 0 for what is not set
     if filters := blocks_of(first_block(mapping, "filter_criteria"), "filter"):
         settings["FilterCriteria"] = {"Filters": [{"Pattern": _get(each, "pattern")} for each in filters]}
-    if blocks_of(mapping, "destination_config"):
-        reading.note(f"{source}: triggers do not support this destination")
     function = function_name(str(_get(mapping, "function_name")))
     add_trigger(reading, source, table, [function, *names], settings, partial(find, function))

@@ -91,9 +91,13 @@ class BridgedTrigger(TriggerOfThread):
         """Return when the trigger is certain to read all later writes."""
         await self._thread.run(self._trigger.wait_positioned)
 
-    async def caught_up(self, timeout: float | None = None) -> None:
+    async def caught_up(self, timeout: float | None = None, *, allow_discards: bool = False) -> None:
         """Return when everything written before this call has been processed or discarded: see `Trigger.caught_up`."""
-        await self._thread.run(partial(self._trigger.caught_up, timeout))
+        await self._thread.run(partial(self._trigger.caught_up, timeout, allow_discards=allow_discards))
+
+    async def replay(self) -> int:
+        """Give the function each discarded record again, and return their number: see `Trigger.replay`."""
+        return await self._thread.run(self._trigger.replay)
 
 
 class BridgedCluster(AsyncControlMethods):
