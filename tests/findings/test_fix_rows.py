@@ -58,7 +58,7 @@ def test_a_report_ends_once_with_the_price_of_transactions_and_the_helper():
     assert text.count("TransactionConflictException") == text.count("explain transact") == 1
     assert "Check app.py:9, app.py:40." in text
     assert text.endswith("`trinamo explain transact.py > transact.py`.")
-    assert ending(race("app.ts", fixes.NUMBER)).endswith("`npx trinamo explain transact.mjs > transact.mjs`.")
+    assert ending(race("app.ts", fixes.NUMBER)).endswith('import `transact` from "trinamo/transact".')
 
 
 def test_the_commands_for_the_helpers_of_two_languages_are_not_wrapped():
@@ -67,7 +67,7 @@ def test_the_commands_for_the_helpers_of_two_languages_are_not_wrapped():
         report.add(race(path, fixes.NUMBER))
     text = "\n".join(each.text for each in report_lines(report.new(), "--html"))
     assert "`trinamo explain transact.py > transact.py`" in text
-    assert "`npx trinamo explain transact.mjs > transact.mjs`" in text
+    assert '"trinamo/transact"' in text
 
 
 def test_a_report_without_a_transaction_says_nothing_of_conflicts():

@@ -68,7 +68,7 @@ def test_a_report_names_the_line_in_typescript(project):
 @pytest.mark.slow
 @needs("node")
 def test_the_command_prints_the_helper_in_javascript(project):
-    helper = (ROOT / "docs/recipes/transact.mjs").read_text()
+    helper = (ROOT / "client/javascript/src/transact.mjs").read_text()
     assert project.run("node", str(project.programs / "trinamo"), "explain", "transact") == helper
     assert (project.programs.parent / "trinamo/dist/python/tools/trinamo/cli/explain/topics.toml").is_file()
 

@@ -1,11 +1,8 @@
-"""The helper that a report tells JavaScript users to copy."""
-
-import shutil
+"""The helper that a report tells JavaScript users to import."""
 
 import pytest
 
 from javascript.workspace import PROJECT, Project
-from project.sources import ROOT
 from toolchains import needs
 
 pytestmark = [pytest.mark.slow, needs("node")]
@@ -16,7 +13,7 @@ import { test } from "node:test";
 import { DynamoDB } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
 import { faults } from "trinamo";
-import { retryConflicts, transact } from "../transact.mjs";
+import { retryConflicts, transact } from "trinamo/transact";
 
 const db = DynamoDBDocument.from(new DynamoDB({ maxAttempts: 1 }));
 const note = { TableName: "notes", Key: { id: "a" } };
@@ -63,9 +60,31 @@ test("a plain write outlasts a conflict", async () => {
 });
 """
 
+TYPED = """
+import type { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
+import { Rejected, retryConflicts, transact } from "trinamo/transact";
+
+export async function use(db: DynamoDBDocument): Promise<number> {
+  await transact(db, [{ Put: { TableName: "notes", Item: { id: "a" } } }], 2);
+  // @ts-expect-error
+  await transact(db, [{ Putt: {} }]);
+  const failed: number[] = new Rejected([0]).failed;
+  return retryConflicts(async () => failed.length);
+}
+"""
+
+
+def test_the_helper_has_types_and_loads_as_either_kind_of_module(workspace):
+    project = Project(workspace, PROJECT.with_name("native"))
+    files = "use.mts", "use.cts"
+    for name in files:
+        (project.folder / name).write_text(TYPED)
+    project.run("tsc", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node", *files)
+    for name in "use.mjs", "use.cjs":
+        project.run("node", name)
+
 
 def test_the_helper_retries_what_is_safe_and_names_the_failed_condition(workspace):
     project = Project(workspace, PROJECT.with_name("native"))
-    shutil.copy(ROOT / "docs/recipes/transact.mjs", project.folder)
     (project.folder / "test/transact.js").write_text(TESTS)
     assert "pass 8" in project.run("node", "--import=trinamo/register", "--test", "test/transact.js")

@@ -6,12 +6,12 @@ from typing import Final
 from trinamo.bugs.findings import fixes
 from trinamo.bugs.findings.bugs import Group
 from trinamo.bugs.findings.model import Finding
-from trinamo.bugs.findings.pointers import explain_command, helper_file
+from trinamo.bugs.findings.pointers import is_javascript
 
 WRITERS_MAX: Final = 10
 
 _PRICE: Final = "A transaction must retry conflicts, and plain writes to its items must retry TransactionConflictException."
-_RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does, run"
+_RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does,"
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
     " db.transaction() do most of a fix for you."
@@ -43,5 +43,6 @@ def _other_writers(findings: Iterable[Finding]) -> str:
 
 
 def _helper(finding: Finding) -> str:
-    name = helper_file(finding)
-    return f"`{explain_command(finding, name)} > {name}`"
+    if is_javascript(finding):
+        return 'import `transact` from "trinamo/transact"'
+    return "run `trinamo explain transact.py > transact.py`"

@@ -10,12 +10,8 @@ _JAVASCRIPT: Final = frozenset({".js", ".mjs", ".cjs", ".jsx", ".ts", ".mts", ".
 
 def explain_command(finding: Finding, topic: str) -> str:
     """Lines of JavaScript come from the npm package, whose command is not on the PATH."""
-    return f"{'npx ' * _is_javascript(finding)}trinamo explain {topic}"
+    return f"{'npx ' * is_javascript(finding)}trinamo explain {topic}"
 
 
-def helper_file(finding: Finding) -> str:
-    return f"transact.{'mjs' if _is_javascript(finding) else 'py'}"
-
-
-def _is_javascript(finding: Finding) -> bool:
+def is_javascript(finding: Finding) -> bool:
     return any(PurePosixPath(line.path).suffix in _JAVASCRIPT for line in finding.lines[:1])

@@ -18,6 +18,10 @@ const TOKEN_SECONDS = 300; // DynamoDB forgets a token after 600 seconds, and th
 export class Rejected extends Error {
   name = "Rejected";
 
+  /**
+   * @param {number[]} failed
+   * @param {unknown} [cause]
+   */
   constructor(failed, cause) {
     super(`the condition of action ${failed.join(", ")} failed`, { cause });
     this.failed = failed;
@@ -28,7 +32,11 @@ export class Rejected extends Error {
 export async function* attempts(seconds = 20) {
   const deadline = Date.now() + 1000 * seconds;
   // The pauses count too, so that the loop also ends in a test whose clock stands still.
-  for (let pause = 50, waited = 0; Date.now() < deadline && waited < 1000 * seconds; pause = Math.min(2 * pause, 1000)) {
+  for (
+    let pause = 50, waited = 0;
+    Date.now() < deadline && waited < 1000 * seconds;
+    pause = Math.min(2 * pause, 1000)
+  ) {
     yield false;
     const milliseconds = Math.random() * pause;
     await new Promise((resolve) => setTimeout(resolve, milliseconds));
@@ -41,6 +49,9 @@ export async function* attempts(seconds = 20) {
  * Apply all actions once, through a DynamoDBDocumentClient. If a condition is false, apply none, and throw `Rejected`.
  * After `seconds`, or at most `TOKEN_SECONDS`, throw the last error. The actions may then have been applied.
  * In a Lambda function, pass fewer `seconds` than its timeout.
+ *
+ * @param {import("@aws-sdk/lib-dynamodb").DynamoDBDocumentClient} client
+ * @param {NonNullable<import("@aws-sdk/lib-dynamodb").TransactWriteCommandInput["TransactItems"]>} actions
  */
 export async function transact(client, actions, seconds = 20) {
   const token = randomUUID(); // it makes another attempt safe after an unknown outcome
@@ -49,9 +60,11 @@ export async function transact(client, actions, seconds = 20) {
     try {
       await client.send(new TransactWriteCommand({ TransactItems: actions, ClientRequestToken: token }));
       return;
-    } catch (error) {
-      const codes = error.CancellationReasons?.map((reason) => reason.Code) ?? [error.name];
-      const isOutage = error.$metadata?.httpStatusCode >= 500 || NO_RESPONSE.test(error.name) || NO_RESPONSE.test(error.code);
+    } catch (/** @type {any} */ error) {
+      /** @type {string[]} */
+      const codes = error.CancellationReasons?.map((/** @type {any} */ reason) => reason.Code) ?? [error.name];
+      const isOutage =
+        error.$metadata?.httpStatusCode >= 500 || NO_RESPONSE.test(error.name) || NO_RESPONSE.test(error.code);
       const mayPass = isOutage || codes.some((code) => BUSY.has(code));
       const failed = codes.flatMap((code, at) => (code === "ConditionalCheckFailed" ? [at] : []));
       // A busy item's condition was not checked, so only a later attempt shows all that fail.
@@ -61,13 +74,20 @@ export async function transact(client, actions, seconds = 20) {
   }
 }
 
-/** Return the result of a plain write, and repeat it while a transaction holds its item. */
+/**
+ * Return the result of a plain write, and repeat it while a transaction holds its item.
+ *
+ * @template T
+ * @param {() => Promise<T>} write
+ * @returns {Promise<T>}
+ */
 export async function retryConflicts(write, seconds = 20) {
   for await (const isLast of attempts(seconds)) {
     try {
       return await write();
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (isLast || error.name !== "TransactionConflictException") throw error;
     }
   }
+  throw new Error("unreachable: the last attempt returns or throws");
 }
