@@ -8,7 +8,7 @@ import pytest
 
 import warm
 from trinamo.cli.main import run
-from trinamo.cli.run.package_json import with_flags, with_templates
+from trinamo.cli.run.package_json import with_flags, with_functions, with_templates
 
 NO_FLAGS = {"init": (), "parameters": ()}
 
@@ -29,6 +29,12 @@ def test_flags_take_precedence_over_package_json(tmp_path):
 def test_a_package_json_without_templates_changes_nothing(tmp_path, text):
     (tmp_path / "package.json").write_text(text)
     assert with_templates(NO_FLAGS, tmp_path) == NO_FLAGS
+
+
+def test_a_flag_replaces_only_its_own_function_of_package_json(tmp_path):
+    (tmp_path / "package.json").write_text('{"trinamo": {"functions": ["Totals", "Audit=audit.handler"]}}')
+    found = with_functions({"functions": ("Totals=debug.show",)}, tmp_path)
+    assert found == {"functions": ("Audit=audit.handler", "Totals=debug.show")}
 
 
 def test_a_missing_template_gets_one_line(tmp_path, monkeypatch, capsys):

@@ -1,5 +1,6 @@
 /** Runs the functions of a file's triggers. Each fetches its events from the server, so this process needs no port. */
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import type { Socket } from "node:net";
 import type { NamedTables, Use } from "./named-tables.js";
 import type { Sandbox } from "./sandbox.js";
@@ -30,6 +31,7 @@ export class Functions {
   #test: string | undefined;
   /** The triggers for which the running test has waited. */
   #seen = new Set<Polling>();
+  readonly #calling = new AsyncLocalStorage<string>();
 
   constructor(
     private readonly sandbox: Sandbox,
@@ -38,6 +40,11 @@ export class Functions {
 
   get hasTriggers(): boolean {
     return this.#all.size > 0 || this.sandbox.copiesTriggers;
+  }
+
+  /** The name of the trigger whose function is running the present code. */
+  get calling(): string | undefined {
+    return this.#calling.getStore();
   }
 
   async add(table: string, handler: Handler<unknown>, settings: TriggerSettings): Promise<Trigger> {
@@ -125,8 +132,9 @@ export class Functions {
       if (request_id === undefined) continue;
       this.namedTables.forget(polling.use);
       polling.isInCall = true;
+      const context = contextOf(polling.name, request_id);
       try {
-        const reply = await handler(event, contextOf(polling.name, request_id), undefined as never);
+        const reply = await this.#calling.run(polling.name, handler, event, context, undefined as never);
         ended = { request_id, reply: sendsReply ? JSON.parse(JSON.stringify(reply ?? null)) : null };
         polling.failure = undefined;
       } catch (error) {

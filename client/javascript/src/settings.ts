@@ -8,6 +8,8 @@ export interface Settings {
   folder: string;
   init?: string | string[];
   parameters?: Record<string, string>;
+  /** The stream functions of the templates that run in every test, each as `--function` takes it. */
+  functions?: string[];
   flags?: string[];
   from?: string;
   isolation?: "test" | "file";
@@ -27,6 +29,7 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: string]>([
   ["init", [(value) => isStrings([value].flat()), "the path of a template, or a list of paths"]],
   ["parameters", [(value) => isObject(value) && isStrings(Object.values(value)), "an object with strings"]],
+  ["functions", [isStrings, 'a list of names, such as ["Totals"]']],
   ["flags", [isStrings, "a list of strings"]],
   ["from", [isString, "a string"]],
   ["isolation", [(value) => value === "test" || value === "file", '"test" or "file"']],
@@ -48,6 +51,11 @@ export function readSettings(testFile: string): Settings {
     }
     if (dirname(folder) === folder) return { folder: process.cwd() };
   }
+}
+
+/** Whether each sandbox gets a copy of the server's triggers. */
+export function copiesTriggers({ triggers, functions }: Settings): boolean {
+  return !!(triggers || functions?.length);
 }
 
 export function passesThrough({ passThrough }: Settings, host: string, port: unknown): boolean {

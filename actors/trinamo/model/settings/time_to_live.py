@@ -72,10 +72,10 @@ def expires_at(item: Item, attribute: str) -> int | None:
     return int(whole) * 1_000_000 + int(f"{fraction:0<6}"[:6])
 
 
-def has_expired(item: Item, attribute: str, now: int) -> bool:
-    """Whether an item is to be deleted at the time `now` because it has expired."""
+def has_expired(item: Item, attribute: str, now: int, until: int = 0) -> bool:
+    """Whether an item is to be deleted at the time `now` because it has expired, or will have by `until`."""
     moment = expires_at(item, attribute)
-    return moment is not None and now - AGE_MAX_US <= moment < now
+    return moment is not None and now - AGE_MAX_US <= moment < max(now, until)
 
 
 def seconds_in(value: Any) -> float:

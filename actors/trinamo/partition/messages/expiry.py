@@ -25,3 +25,5 @@ class DeleteExpired(PartitionRequest[DeleteExpiredResult]):
 
     WIRE = "partition.expire"
     keys: tuple[bytes, ...]
+    until_us: int = 0
+    """Also delete the items that will expire up to this time, as a sandbox's test may ask."""

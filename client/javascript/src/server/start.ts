@@ -17,7 +17,7 @@ import { isRunning, readIfPresent, startTime } from "./processes.js";
 
 const POLL_MS = 10;
 const START_MAX_S = 300; // the server may have to be installed first
-/** The server's functions get a sandbox's changes only with the setting `triggers`. Tests call `triggers.add`. */
+/** The server's functions get a sandbox's changes only with the setting `functions` or `triggers`. */
 const IDLE_FUNCTION = /^.* receives changes from .* only with --function .*\n/gm;
 
 /**
@@ -78,11 +78,12 @@ function startServer(
 }
 
 function commandOf(settings: Settings): Command {
-  const { init = [], parameters = {}, flags = [] } = settings;
+  const { init = [], parameters = {}, functions = [], flags = [] } = settings;
   const run = [
     "run",
     ...[init].flat().map((path) => `--init=${path}`),
     ...Object.entries(parameters).map(([name, value]) => `--parameter=${name}=${value}`),
+    ...functions.map((each) => `--function=${each}`),
     ...flags,
   ];
   const server: Command = findServer(settings) ?? [process.execPath, join(__dirname, "../bin.js")];

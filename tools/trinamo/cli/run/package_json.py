@@ -1,4 +1,4 @@
-"""Reads the templates, flags, nodes and keys that a JavaScript project names in the field "trinamo" of its package.json.
+"""Reads the templates, functions, flags, nodes and keys that a JavaScript project names in the field "trinamo" of its package.json.
 
 The npm package passes the same settings to a server that it starts itself, so the tests get the same server either way.
 """
@@ -82,6 +82,21 @@ def with_test_keys(values: dict[str, Any], folder: Path) -> dict[str, Any]:
     except ValueError as error:
         raise click.UsageError(f'{path}: "trinamo.testKeys" {error}') from None
     return values if values["test_keys"] is not None else values | {"test_keys": keys}
+
+
+def with_functions(values: dict[str, Any], folder: Path) -> dict[str, Any]:
+    """Return the values of the flags, with a `--function` for each function of package.json. Raises `click.UsageError`."""
+    path = folder / "package.json"
+    try:
+        functions = json.loads(path.read_bytes())["trinamo"]["functions"]
+    except _NO_SETTING:  # the file names no functions
+        return values
+    if not isinstance(functions, list) or not all(isinstance(each, str) for each in functions):
+        raise click.UsageError(f'{path}: "trinamo.functions" must be a list of names, such as ["Totals"]')
+    # A flag for the same function takes precedence.
+    given = {each.partition("=")[0] for each in values["functions"]}
+    defaults = [each for each in functions if each.partition("=")[0] not in given]
+    return values | {"functions": (*defaults, *values["functions"])}
 
 
 def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:

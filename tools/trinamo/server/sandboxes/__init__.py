@@ -28,6 +28,7 @@ with the records of a table's stream, as Lambda does.
     template_arns    what the ARNs of the server's own tables mean in a sandbox
     sandbox_triggers adds, stops and waits for the triggers of sandboxes in all processes
     running_triggers the triggers of one sandbox that run in one process
+    expiry           lets TTL delete the items of one sandbox ahead of time
     known_tables     the tables that a sandbox has had since its last reset
     first_use        which initial tables a request of the API needs
     other_routes     which initial tables a control request needs

@@ -38,6 +38,7 @@ from trinamo.server.sandboxes.known_tables import DeletedTables
 from trinamo.server.sandboxes.running_triggers import RunningTriggers
 from trinamo.server.sandboxes.sandbox import Purpose, Sandbox, SandboxSpec
 from trinamo.server.sandboxes.template_arns import TemplateArns
+from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.world import Random
 
@@ -61,6 +62,7 @@ class SandboxedCluster(LiveCluster, Protocol):
     config: Config
     faults: ClusterFaults
     layers: Layers
+    local_handlers: LocalHandlers
     losses: Losses
     node_config: NodeConfig
     open_requests: OpenRequests
@@ -187,7 +189,7 @@ class LocalSandboxes:
         aliases = cluster.node_config.table_aliases
         aliases.add(added.id, added.region, aliases.of_sandboxes.values())
         arns = TemplateArns(accounts, self.seeds, added.id, added.region, aliases.of_sandboxes)
-        triggers = RunningTriggers(added, cluster.triggers, cluster.clock)
+        triggers = RunningTriggers(added, cluster.triggers, cluster.local_handlers, cluster.clock)
         self.by_id[added.id] = Sandbox(added, contents, cluster.clock, self._watcher(added), arns, triggers)
         self._keyring.add_sandbox(added.key, AccountSecret(added.secret, account=added.id))
         cluster.layers.set(Place.SANDBOXES, self.answer, self._screen)

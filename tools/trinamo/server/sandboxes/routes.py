@@ -11,11 +11,13 @@ from trinamo.base import Tree
 from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_routes import ControlRequest, Route, RouteHandler, Scope, not_found_if_empty
 from trinamo.gateway.http.keyring import caller_of
+from trinamo.server.control.wall_clock import parse_duration
 from trinamo.server.sandboxes.sandbox_triggers import WAIT_MAX_S
 from trinamo.server.sandboxes.sandboxes import TTL_S, NoSandbox, Sandboxes
 
 NAME_SIZE_MAX: Final = 1_000
 TTL_MAX_S: Final = 86_400
+TIME_MAX_S: Final = 10**11  # the year 5138; a larger number is probably in milliseconds
 
 _NAME: Final = (
     lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
@@ -37,6 +39,11 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
     "request_id": _NAME,
     "reply": (lambda _: True, "JSON"),
     "error": (lambda value: isinstance(value, str), "a string"),
+    "at": (
+        lambda value: type(value) in (int, float) and 0 <= value < TIME_MAX_S,
+        "a time in seconds since 1970",
+    ),
+    "after": (lambda _: True, "a duration"),
     "keep": (lambda value: isinstance(value, bool), "true or false"),
     "region": (lambda value: isinstance(value, str) and caller_of("", value) is not None, "a Region"),
     "checkpoint": (lambda value: type(value) is int and value >= 0, "an integer of at least 0"),
@@ -69,6 +76,13 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
     async def reset(request: ControlRequest) -> Tree:
         body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test", "keep")
         return await sandboxes.reset(request.path["id"], **body)
+
+    async def expire(request: ControlRequest) -> Tree:
+        body = _checked("the expiry of items", request, "at", "after")
+        if len(body) > 1:
+            raise BadControlRequest("the expiry of items takes either at or after, not both")
+        after_s = parse_duration(body.get("after", 0))
+        return {"deleted": await sandboxes.expire(request.path["id"], at=body.get("at"), after_s=after_s)}
 
     async def add_trigger(request: ControlRequest) -> Tree:
         members = {name: value for name, value in request.parameters.items() if value is not None}
@@ -148,6 +162,14 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
             scope,
             respond=found,
             summary="Returns a sandbox to its saved state.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/expire",
+            _empty_if_missing(expire),
+            scope,
+            respond=found,
+            summary="Lets TTL delete the items of a sandbox that expire up to a later time.",
         ),
         Route(
             "POST",

@@ -3,6 +3,7 @@
 1. A trigger begins at the end of its stream, and its position is only in memory. A reset stops it, and starts a new one when
    the tables are restored. So no record or position passes from one test to the next.
 2. A function may write to its sandbox. So a stop waits for the calls in progress, before the sandbox holds back requests.
+3. A handler has its own process in each sandbox, whose SDKs reach only that sandbox. The process outlasts resets.
 """
 
 from collections.abc import Mapping
@@ -13,7 +14,8 @@ import trio
 
 from trinamo.base import Tree
 from trinamo.server.triggers.call_hold import Caller
-from trinamo.server.triggers.functions import Function, url_function
+from trinamo.server.triggers.functions import Function, LocalHandler, url_function
+from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.polled_function import PolledFunction
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
@@ -48,21 +50,29 @@ class _Running:
 class RunningTriggers:
     """The running triggers of one sandbox, by name. `triggers` are the cluster's, which start them and hold their calls."""
 
-    def __init__(self, sandbox: _Keys, triggers: Triggers, clock: Clock) -> None:
+    def __init__(self, sandbox: _Keys, triggers: Triggers, handlers: LocalHandlers, clock: Clock) -> None:
         self._sandbox = sandbox
         self._triggers = triggers
         self._clock = clock
         self._running: dict[str, _Running] = {}
+        self._handlers = handlers
+        self._local: dict[tuple[LocalHandler, str | None], Function] = {}
+        """By handler and Region."""
+        self._processes: trio.Nursery | None = None
+        self._ended = trio.Event()
 
     def __repr__(self) -> str:
         return f"<RunningTriggers of {self._sandbox.id} {list(self._running)}>"
 
     async def start(self, specs: Mapping[str, TriggerSpec], nursery: trio.Nursery) -> None:
-        """Start triggers by name, and return when they are certain to get all later writes. One without a URL is polled."""
+        """Start triggers by name, and return when they are certain to get all later writes."""
         started = []
         for name, spec in specs.items():
-            polled = None if spec.url else PolledFunction(self._clock)
-            function = polled.invoke if polled else self._with_keys(spec.url)
+            polled = None if spec.url or spec.handler else PolledFunction(self._clock)
+            if spec.handler is not None:
+                function = await self._in_own_process(spec.handler, spec.region, nursery)
+            else:
+                function = polled.invoke if polled else self._with_keys(spec.url)
             caller = self._caller(name, polled)
             mapping = attrs.evolve(spec.mapping, starting_position=StartingPosition.LATEST)
             in_sandbox = attrs.evolve(spec, name=name, mapping=mapping, account=self._sandbox.id)
@@ -77,6 +87,23 @@ class RunningTriggers:
         event.
         """
         return Caller(name, self._sandbox.id, lambda: polled is None or polled.is_running)
+
+    async def _in_own_process(
+        self, handler: LocalHandler, region: str | None, nursery: trio.Nursery
+    ) -> Function:
+        if self._processes is None:
+            await nursery.start(self._keep_processes)
+        assert self._processes is not None
+        if (handler, region) not in self._local:
+            function = self._handlers.function(handler, self._sandbox.id, region, self._processes)
+            self._local[handler, region] = function
+        return self._local[handler, region]
+
+    async def _keep_processes(self, *, task_status: trio.TaskStatus[None]) -> None:
+        async with trio.open_nursery() as self._processes:
+            task_status.started()
+            await self._ended.wait()
+            self._processes.cancel_scope.cancel()
 
     def _with_keys(self, url: str) -> Function:
         """Return the function at a URL. It serves all sandboxes, so each event gets the keys with which to write to this one."""
@@ -106,7 +133,8 @@ class RunningTriggers:
             self._triggers.hold.end(hold)
 
     def cancel(self) -> None:
-        """Stop all triggers at once."""
+        """Stop all triggers at once, and end the processes of their handlers."""
+        self._ended.set()
         for name, running in list(self._running.items()):
             self._cancel(name, running)
 

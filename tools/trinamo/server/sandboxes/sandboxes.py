@@ -34,6 +34,7 @@ from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.majority import majority_node
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.copies import needed_tables
+from trinamo.server.sandboxes.expiry import expire_items
 from trinamo.server.sandboxes.known_tables import index_names, known_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
@@ -147,10 +148,9 @@ class Sandboxes:
                 "the server has no triggers to copy; start it with --trigger or --function"
             )
         # A `handler` is a function that the server loads and runs itself, in place of calling a URL.
-        if triggers and (handlers := [each.handler for each in config.triggers if each.handler]):
-            language = "Node.js" if handlers[0].node_module else "Python"
+        if triggers and config.auth is not None and any(each.handler for each in config.triggers):
             raise BadControlRequest(
-                f"a sandbox cannot copy a {language} handler, whose requests would leave the sandbox; give the function a URL"
+                "with --auth, a sandbox cannot copy a handler, whose key belongs to another account; give the function a URL"
             )
         if len(self._sandboxes) >= SANDBOXES_MAX:
             raise BadControlRequest(
@@ -326,10 +326,23 @@ class Sandboxes:
             await self._remove_remains(id_)
         return report
 
+    async def expire(self, id_: str, *, at: float | None = None, after_s: float = 0.0) -> int:
+        """Let TTL delete the items that expire up to a time, by default `after_s` from now. Return their number."""
+        sandbox = self._find(id_)
+        async with sandbox.control_lock:
+            self._find(id_)
+            until = self._cluster.wall_clock.now() + after_s if at is None else at
+            await sandbox.contents.provide(sandbox.contents.pending)
+            return await expire_items(self._cluster, id_, until)
+
     async def add_trigger(self, id_: str, members: Tree) -> str:
         """Add a trigger that gets all later changes, and return its name."""
         async with self._find(id_).control_lock:
             return await self._triggers.add(self._find(id_), members)
+
+    def added_triggers(self, id_: str) -> dict[str, Tree]:
+        """Return the members with which a sandbox's triggers were added, by name, the oldest first."""
+        return {each["name"]: each["members"] for each in self._find(id_).spec.triggers}
 
     async def remove_trigger(self, id_: str, name: str) -> None:
         async with self._find(id_).control_lock:

@@ -1,0 +1,2 @@
+// It stands for the bundle that CDK makes.
+exports.handler = require("../../src/totals.ts").handler;

@@ -1,0 +1,1 @@
+module.exports = { transform: {}, testTimeout: 60_000, setupFilesAfterEnv: ["trinamo/jest"] };
