@@ -25,6 +25,8 @@ class Sender(NamedTuple):
     """The same for all requests of one call from test code into the code under test. It is unique within the test."""
     is_test_code: bool = False
     """Whether the test or its setup sends the request, to arrange or to assert."""
+    trigger: str = ""
+    """The name of the sandbox's trigger whose function sends the request."""
     accepted: frozenset[str] = frozenset()
     """The behaviors of chaos and the rules of the adviser that comments in the user's code accept."""
     retries_off: bool = False

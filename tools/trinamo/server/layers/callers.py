@@ -85,6 +85,7 @@ def _read(header: bytes, sandbox_name: str) -> Sender:
         call=fields.get("call", [""])[0],
         lines=tuple(filter(None, map(_location, fields.get("at", [])[:LINES_MAX]))),
         is_test_code=_choice(fields, "test-code", "1", "0") == "1",
+        trigger=fields.get("trigger", [""])[0],
         accepted=frozenset(fields.get("accept", [])[:ACCEPTED_MAX]),
         retries_off=_choice(fields, "retries-off", "1", "0") == "1",
         repeats_calls=_choice(fields, "repeats-calls", "1", "0") == "1",

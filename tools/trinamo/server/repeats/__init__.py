@@ -25,5 +25,5 @@ ordinary run, usual run and the other shared terms.
     reruns       examines the calls of a test that can only run again as a whole, by `traces` and `replay`
     mocked       examines calls whose SDK the tests have mocked
 
-Of its sibling packages it may import `layers`.
+Of its sibling packages it may import `layers` and `triggers`.
 """

@@ -14,7 +14,7 @@ that began there.
 from collections import Counter
 from collections.abc import Awaitable, Callable, Hashable, Mapping, Sequence
 from contextlib import suppress
-from typing import Final, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 import attrs
 import trio
@@ -36,6 +36,7 @@ from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.performer import Performer, request_of, translate_statements
 from trinamo.server.repeats.replay import Replay
 from trinamo.server.repeats.sessions import EXTRA_REQUESTS_MAX
+from trinamo.server.triggers.functions import reports_failures
 
 REQUESTS_MAX: Final = 2_000  # of one test
 
@@ -109,6 +110,8 @@ class Trace:
         """The requests of all calls, in the order of their arrival."""
         self.writes: list[held_locks.OrdinaryWrite] = []
         """The writes of all calls and of the test's own code, in their order."""
+        self.writes_of_test: set[tuple[str, str]] = set(usual.writes_of_test if usual else ())
+        """The operation and table of each write without a caller header that no trigger's function has sent."""
         self.labels = {} if labels is None else labels
         self._tables: list[str] = []
         """The tables that the test has created, in that order."""
@@ -202,17 +205,26 @@ class Trace:
         if is_needed(request.accesses) and len(self.writes) < held_locks.WRITES_MAX:
             self.writes.append(held_locks.OrdinaryWrite(request, call))
 
-    def announce(self, name: Hashable, first: Request) -> Plan:
-        """Begin a call with something other than a request to the database, unless it has begun. Return its plan.
+    async def deliver(self, name: Hashable, delivery: Request, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        """Deliver records to a trigger's function, and once more if the plan asks for duplicates. Return the reply.
 
-        A delivery of stream records to a trigger's function begins a call in this way.
+        Timing decides how records are batched, so all deliveries to a function are one call, which `delivery` begins. The
+        function's requests have the same `name`.
         """
-        address, target = first.address, self._target
+        address, target = delivery.address, self._target
         plan = target.plan if target and target.call == address else USUAL
         if name not in self._named:
             self._named[name] = self._open(address, plan)
-            self._named[name].performer.run.requests.append(first)
-        return plan
+            self._named[name].performer.run.requests.append(delivery)
+        run = self._named[name].performer.run
+        earlier, has_failed = len(run.requests), True
+        try:
+            reply = await deliver()
+            has_failed = reports_failures(reply)
+        finally:
+            run.fails_delivery |= has_failed and any(each.error for each in run.requests[earlier:])
+        # A batch for which the function reports failures is delivered again anyway.
+        return await deliver() if plan.redelivers and not has_failed else reply
 
     def _label(self, table: str) -> None:
         """Give a new table the name of the table that the usual run has created at the same position."""

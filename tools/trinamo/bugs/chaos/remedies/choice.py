@@ -8,6 +8,7 @@ from trinamo.access.accesses import Action, table_of
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.bugs.chaos.kinds import OVERWRITTEN_ITEM, RACE
 from trinamo.bugs.chaos.pages.ranges import covers
+from trinamo.bugs.chaos.records.batches import Arrival, arrival_of
 from trinamo.bugs.chaos.records.runs import Request, written
 from trinamo.bugs.chaos.remedies.other_writers import plain_writers
 from trinamo.bugs.chaos.remedies.races import for_race
@@ -36,12 +37,26 @@ def fitting_fix(call: ExaminedCall, kind: str, verdict: Verdict) -> Trial[str | 
     if kind in (RequestBehavior.STALE_READS, RequestBehavior.INDEX_LAG):
         return (yield from _for_stale_read(call, kind, verdict))
     if kind == RequestBehavior.LOST_ANSWER:
-        return for_lost_answer(call, verdict)
+        fix = for_lost_answer(call, verdict)
+        return _for_handler(request, fix) if _is_handler(call) else fix
     if kind == RequestBehavior.DUPLICATE_RECORDS and _only_puts_new_items(call, request):
         return fixes.KEY_FROM_RECORD
     if kind == OVERWRITTEN_ITEM and not is_only_write:
         return fixes.CREATE_IN_TRANSACTION
     return None
+
+
+def _is_handler(call: ExaminedCall) -> bool:
+    """Whether a trigger makes the call, or the test makes it with Lambda's event."""
+    arrival = arrival_of(call.subject.arguments, call.subject.opened, call.usual)
+    return call.usual.is_of_trigger or arrival not in (None, Arrival.LIST)
+
+
+def _for_handler(write: Request, fix: str) -> str:
+    """A token or a request ID is new when Lambda repeats the batch. A marker covers both that and a lost response."""
+    if RequestBehavior.DUPLICATE_RECORDS in write.sender.accepted:
+        return fix
+    return f"{fixes.MARK_THE_RECORD} {fix}" if fix == fixes.NEW_VALUE else fixes.MARK_THE_RECORD
 
 
 def with_closing_facts(call: ExaminedCall, request: Request, finding: Finding) -> Finding:

@@ -193,23 +193,27 @@ def _examine(call: ExaminedCall, delivery: Request) -> Experiment:
     repeated = [each for each in writes if usual.find(each.address) is None]
     # A version may skip a number without harm, so that is only advice. `path[2]` is the name of an attribute.
     names = set() if difference.results else {path[2] for path in difference.tables}
-    # The line of a delivery is the definition of the trigger's function.
-    definition, harm = (
-        delivery.sender.lines[0],
-        "it left different data" if difference.tables else "the test failed",
-    )
-    text = f"{definition.function} ({definition}) was called twice with the same records, and {harm}"
+    harm = "it left different data" if difference.tables else "the test failed"
+    text = f"{_function_of(delivery)} was called twice with the same records, and {harm}"
     # Point at a write that only the duplicate has caused, or else at the closest request that there is.
-    blamed = [
-        *repeated,
-        *writes,
-        *(each for each in usual.requests if not each.sender.lines[0].in_test),
-    ][0]
+    blamed = [*repeated, *writes, *filter(_is_under_test, usual.requests)][0]
     verdict = graded_by_numbers(Verdict(blamed, text, compared=(usual, run)), names, writes)
     only_logs = (
         repeated and not difference.results and not _beyond_logs(call, run, repeated, difference.tables)
     )
     return verdict.doubted(_ONLY_LOGS) if only_logs else verdict
+
+
+def _function_of(delivery: Request) -> str:
+    """Only pytest knows the line that defines a trigger's function."""
+    for definition in delivery.sender.lines:
+        return f"{definition.function} ({definition})"
+    return f"the function of the trigger {delivery.site.shape}"
+
+
+def _is_under_test(request: Request) -> bool:
+    lines = request.sender.lines
+    return not lines[0].in_test if lines else request.operation != DELIVERY
 
 
 RULE: Final = Rule(

@@ -31,6 +31,7 @@ The files are:
     options           the flags
     search            the ordinary execution, and the order of what follows it
     recorder          the layer that sorts requests by test
+    deliveries        which requests a trigger's function sends
     safety            which tests may run again, given their side effects
     jest_preload.cjs  loads the npm package's hooks before Jest's setup files
     hidden            makes one further execution, within the limits of the run

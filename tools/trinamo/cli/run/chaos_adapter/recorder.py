@@ -5,8 +5,9 @@ caller header. When the sandbox is reset or deleted, its report ends the test, a
 """
 
 from collections import Counter
-from collections.abc import Hashable, Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple
+from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Mapping
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import attrs
 import click
@@ -17,6 +18,8 @@ from trinamo.base.text import printable
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.findings.senders import Sender
 from trinamo.bugs.sources.sources import Sources
+from trinamo.cli.run.chaos_adapter.deliveries import Deliveries
+from trinamo.cli.run.chaos_adapter.hidden import watching
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.behaviors.engine import can_be_copied
@@ -27,11 +30,13 @@ from trinamo.server.repeats.journal import Journal, JournalEntry
 from trinamo.server.repeats.mocked.sites import MockedSites
 from trinamo.server.repeats.subjects import only_creates, with_sources
 from trinamo.server.repeats.traces import Target, Trace
+from trinamo.server.triggers.call_hold import current_caller
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
 
 BYTES_MAX: Final = 64 << 20  # the JSON of the requests and responses of one execution
+FUNCTION_WAIT_S: Final = 10.0  # after an execution; the function may be in a debugger
 
 
 class TestId(NamedTuple):
@@ -63,6 +68,7 @@ class _Account:
     It counts only the pauses of at least `LAG_S` between requests, so that a slow machine changes no verdict."""
     restores: int = 0
     """Counts the reports after which its items were not kept."""
+    deliveries: Deliveries = attrs.Factory(Deliveries)
 
 
 class Recorder:
@@ -95,17 +101,52 @@ class Recorder:
         self._sources = sources
         self._targets = targets
         self._usual = usual
+        self._wanted: set[Trace] = set()
+        """The traces of the tests to record."""
         self._accounts: dict[str, _Account] = {}
         self._occurrences: Counter[TestId] = Counter()
         self._bytes = 0
+
+    @asynccontextmanager
+    async def recording(self) -> AsyncIterator[None]:
+        """Take the requests, the reports of sandboxes and the deliveries of triggers during one execution."""
+        cluster, clock = self._cluster, self._cluster.clock
+        cluster.triggers.around = self._deliver
+        try:
+            with watching(cluster, self, self.close):
+                yield
+                with clock.cancel_scope(clock.monotonic() + FUNCTION_WAIT_S):
+                    for account in list(self._accounts.values()):
+                        await account.deliveries.wait_for_function()
+        finally:
+            cluster.triggers.around = None
+
+    def _deliver(self, _: object, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
+        caller, sandboxes = current_caller.get(), self._cluster.sandboxes
+        assert caller is not None
+        id_, name = caller.account or self._cluster.account, caller.trigger
+        if (account := self._accounts.get(id_)) is None:
+            return deliver()
+        added = sandboxes.added_triggers(id_) if id_ in sandboxes else {}
+        if name not in added:
+            return account.deliveries.deliver(name, name, deliver, is_polled=False)
+        # The name of an added trigger counts those of earlier tests, which a rerun may skip.
+        table = added[name]["Table"]
+        position = [each for each in added if added[each]["Table"] == table].index(name)
+        label = f"on {account.labels.get(table, table)}" + f" (number {position + 1})" * bool(position)
+        return account.deliveries.deliver(name, label, deliver, is_polled="Function" not in added[name])
 
     async def __call__(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
         # Neither the server's own requests nor those that are nested too deeply to be copied are recorded.
         if request.background or not can_be_copied(request.parameters):
             return await following(request)
         account, caller = self._accounts.setdefault(request.account, _Account()), declared_sender(request)
-        test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
-        trace = self.traces[test]
+        now = self._cluster.clock.monotonic
+        if function := account.deliveries.function_of(request, caller):
+            trace, caller = function
+        else:
+            trace = self.traces[self._test_of(account, caller, request)]
+            account.deliveries.note_test(request, trace)
         # The caller header also says which kinds the test excludes, and what its adapter can do.
         trace.exempt_kinds |= caller.exempt_kinds
         trace.watches_effects |= caller.watches_effects
@@ -117,7 +158,7 @@ class Recorder:
             click.echo(f"trinamo: {printable(caller.warning)}", err=True)
         # The setup of any test is recorded, because a target may need its `seeds` and its `labels`.
         is_setup = caller.is_test_code or request.operation == "CreateTable"
-        if not (self._targets is None or test in self._targets or is_setup):
+        if not (trace in self._wanted or is_setup):
             return await following(request)
         if has_faults(self._cluster, request.account):  # the reads of chaos would use them up
             # A flaw is the reason why a trace can give no verdict.
@@ -144,7 +185,7 @@ class Recorder:
             self.chains |= dict.fromkeys(account.tests.values(), (report["id"], account.restores))
         else:
             account.restores += 1
-        account.tests, account.idle_since = {}, None
+        account.tests, account.idle_since, account.deliveries.trace = {}, None, None
         # The report is about the trace with its test's name. If none has that name, it is about the one that has calls.
         reported_traces = [each for each in traces if each.name == report["test"]] or [
             each for each in traces if each.calls
@@ -175,6 +216,8 @@ class Recorder:
                 journal, (self._targets or {}).get(test), self._usual.get(test), account.labels
             )
             self.traces[test].name = caller.test
+            if self._targets is None or test in self._targets:
+                self._wanted.add(self.traces[test])
         return account.tests[caller.test]
 
 

@@ -18,12 +18,13 @@ import click
 
 from trinamo.bugs.chaos.records.plans import USUAL
 from trinamo.bugs.chaos.records.reasons import Reason
+from trinamo.bugs.chaos.records.runs import DELIVERY, Site
 from trinamo.bugs.chaos.site_names import name_of
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.text import counted
 from trinamo.bugs.sources.sources import Sources
 from trinamo.cli.run.chaos_adapter.failures import have_passed, with_outcome
-from trinamo.cli.run.chaos_adapter.hidden import HiddenExecutions, watching
+from trinamo.cli.run.chaos_adapter.hidden import HiddenExecutions
 from trinamo.cli.run.chaos_adapter.overlap import Overlap
 from trinamo.cli.run.chaos_adapter.recorder import Recorder, TestId
 from trinamo.cli.run.chaos_adapter.safety import Safety
@@ -85,6 +86,7 @@ class TestReruns:
             sites = {each for each in trace.sites if name_of(each) not in repeated}
             # An examined site is rerun too if this test uses it with other options, such as a filter.
             sites |= self._suite.sites_with_new_options(requests)
+            sites |= _delivery_sites(trace)
             if not sites:
                 continue
             if trace.flaw or not trace.passed:
@@ -254,7 +256,7 @@ class TestReruns:
             lists["TRINAMO_TESTS"] = {each.name for each in targets}
         status = Status(self._total - len(self._jobs), self._total, f"execution {hidden.count}, {checks}")
         recorder = Recorder(cluster, self._sources, targets, self._ordinary.traces)
-        with watching(cluster, recorder, recorder.close):
+        async with recorder.recording():
             return await hidden.execute(lists, {}, lambda: status, hidden.timeout_s), recorder
 
     def _warn_of_unseen_effects(self) -> None:
@@ -266,6 +268,15 @@ class TestReruns:
                 " and with made-up items in responses",
                 err=True,
             )
+
+
+def _delivery_sites(trace: Trace) -> set[Site]:
+    """Return the sites of the deliveries to functions under test. One that sends no request may only collect a test's records."""
+    return {
+        address.site
+        for address, call in trace.calls.items()
+        if address.site.operation == DELIVERY and len(call.requests) > 1
+    }
 
 
 def has_passed(trace: Trace, execution: Execution) -> bool:

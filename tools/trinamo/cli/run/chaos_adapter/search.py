@@ -26,7 +26,7 @@ from trinamo.cli.run.chaos_adapter import overlap
 from trinamo.cli.run.chaos_adapter import summary as texts
 from trinamo.cli.run.chaos_adapter.calls import CallRepeats
 from trinamo.cli.run.chaos_adapter.handover import Handover, names_pytest
-from trinamo.cli.run.chaos_adapter.hidden import HiddenExecutions, watching
+from trinamo.cli.run.chaos_adapter.hidden import HiddenExecutions
 from trinamo.cli.run.chaos_adapter.recorder import Recorder
 from trinamo.cli.run.chaos_adapter.report_formats import named_reports
 from trinamo.cli.run.chaos_adapter.reports import Reports
@@ -54,7 +54,7 @@ async def run_with_chaos(command: Command, wishes: Wishes, summary: Summary) -> 
     recorder = Recorder(cluster, sources, None, {})
     with scratch_list() as listing:
         command.environment["TRINAMO_SCRATCH_FILES"] = str(listing)
-        with watching(cluster, recorder, recorder.close):
+        async with recorder.recording():
             first = await command.execute()
         with _reporting_errors(summary), closing(reports), removing_new_files(listing):
             await summary.close(first)

@@ -17,7 +17,6 @@ from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.repeats.traces import Trace
-from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Line, ProjectSources
@@ -53,17 +52,7 @@ class Rerun:
     async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
         """Deliver records to the function that begins at the line `defined`, and once more if the plan asks for duplicates."""
         self._functions.add(defined.code)
-        # This begins the call of the function, unless it has begun, and returns the engine's plan for it.
-        plan = self.trace.announce(defined.code, delivery_to(defined))
-        run = self.trace.named_calls[defined.code].performer.run
-        earlier, has_failed = len(run.requests), True
-        try:
-            reply = await deliver()
-            has_failed = reports_failures(reply)
-        finally:
-            run.fails_delivery |= has_failed and any(each.error for each in run.requests[earlier:])
-        # A batch for which the function reports failures is delivered again anyway.
-        return await deliver() if plan.redelivers and not has_failed else reply
+        return await self.trace.deliver(defined.code, delivery_to(defined), deliver)
 
 
 def definition_of(handler: Any, sources: ProjectSources) -> Line | None:

@@ -1,0 +1,52 @@
+"""The functions of a CDK stack in the tests of each runner, and under chaos. The JavaScript tests check their own records."""
+
+import pytest
+
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+NODE = ("node", "--import=trinamo/register", "--test")
+CHAOS = ("trinamo", "run", "--chaos", "--chaos-only")
+
+
+@pytest.fixture
+def stack(workspace):
+    return Project(workspace, PROJECT.with_name("stack"))
+
+
+@pytest.mark.parametrize(
+    ("runner", "function"),
+    [
+        (("vitest", "run"), "Totals"),
+        (("jest",), "Totals=src/totals.ts.handler"),
+        (NODE, "Totals=src/sums.handler"),
+    ],
+    ids=["vitest with the bundle", "jest with TypeScript", "node:test with Python"],
+)
+def test_one_setting_runs_the_function_in_each_sandbox(stack, runner, function):
+    stack.configure(init="cdk.out", functions=[function])
+    (stack.folder / "test/again.test.js").write_text((stack.folder / "test/totals.test.js").read_text())
+    stack.run(*runner, "test/totals.test.js", "test/again.test.js")
+
+
+def test_chaos_repeats_the_records_of_a_process(stack):
+    stack.configure(init="cdk.out", functions=["Totals=src/sums.handler"])
+    only = (
+        "--chaos-test",
+        "test/totals.test.js > the function gets the records that pass the stack's filter",
+    )
+    output = stack.run(*CHAOS, "duplicate_records", *only, "--", *NODE, "test/totals.test.js", status=1)
+    assert "confirmed" in output
+    assert "[duplicate_records]" in output
+
+
+@pytest.mark.parametrize("kind", ["duplicate_records", "lost_answer"])
+def test_chaos_advises_a_marker_for_the_write_of_an_added_handler(stack, kind):
+    stack.configure(init="cdk.out")
+    output = stack.run(*CHAOS, kind, "--", *NODE, "test/added.test.js", status=1)
+    [finding] = [line for line in output.splitlines() if ": confirmed: " in line]
+    assert finding.startswith("src/totals.ts:12:")
+    assert f"[{kind}]" in output
+    assert "Put a marker for each record" in output
