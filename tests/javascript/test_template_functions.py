@@ -1,5 +1,7 @@
 """The functions of a CDK stack in the tests of each runner, and under chaos. The JavaScript tests check their own records."""
 
+import re
+
 import pytest
 
 from javascript.workspace import PROJECT, Project
@@ -28,17 +30,20 @@ def stack(workspace):
 def test_one_setting_runs_the_function_in_each_sandbox(stack, runner, function):
     stack.configure(init="cdk.out", functions=[function])
     (stack.folder / "test/again.test.js").write_text((stack.folder / "test/totals.test.js").read_text())
-    stack.run(*runner, "test/totals.test.js", "test/again.test.js")
+    output = stack.run(*runner, "test/totals.test.js", "test/again.test.js", "test/poison.test.js")
+    assert re.search(r"Totals\w* \| .*TypeError: the order has no total", output)
+    [unnoticed] = re.findall("trinamo: the trigger .*", output)
+    assert 'has discarded the records of {"id":"poison"}' in unnoticed
 
 
-def test_chaos_repeats_the_records_of_a_process(stack):
-    stack.configure(init="cdk.out", functions=["Totals=src/sums.handler"])
+def test_chaos_repeats_the_records_of_a_process_and_names_its_line(stack):
+    stack.configure(init="cdk.out", functions=["Totals=src/totals.ts.handler"])
     only = (
         "--chaos-test",
         "test/totals.test.js > the function gets the records that pass the stack's filter",
     )
     output = stack.run(*CHAOS, "duplicate_records", *only, "--", *NODE, "test/totals.test.js", status=1)
-    assert "confirmed" in output
+    assert "src/totals.ts:12: confirmed" in output
     assert "[duplicate_records]" in output
 
 

@@ -14,7 +14,13 @@ pytestmark = [pytest.mark.slow, needs("node")]
 def test_a_function_gets_the_changes_of_its_test(project, recorder, runner):
     output = project.run(*RUNNERS[runner], "triggers", TRINAMO_URL=recorder.url)
     warnings = [line for line in output.splitlines() if line.startswith("trinamo:")]
-    assert warnings == ["trinamo: the function of the trigger orders-3 failed: Error: unnoticed"], output
+    assert warnings == [
+        "trinamo: the function of the trigger orders-3 failed: Error: unnoticed",
+        (
+            'trinamo: the trigger orders-5 has discarded the records of {"id":"bad"}: Error: the batch failed; caused by'
+            " TypeError: no total. If the test expects that, call caughtUp({ allowDiscards: true })"
+        ),
+    ], output
 
 
 def test_chaos_finds_nothing_in_correct_functions(project):

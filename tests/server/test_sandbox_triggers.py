@@ -182,6 +182,26 @@ async def test_a_wait_names_the_error_of_a_function_and_ends_for_an_endless_one(
             await box.do("catch-up")
 
 
+async def test_a_discard_fails_one_wait_or_else_is_in_the_report(autojump_clock):
+    async def fail(_):
+        return "no total"
+
+    async with opened() as (_, box, nursery):
+        await Function(fail).add(box, nursery, MaximumRetryAttempts=1)
+        await box.do("checkpoint")
+        line = 'the trigger notes-1 has discarded the records of {"pk":"a"}: no total'
+        await box.put("a")
+        with pytest.raises(BadControlRequest, match=line):
+            await box.do("catch-up")
+        await box.put("b")
+        await box.do("catch-up", allow_discards=True)
+        await box.do("catch-up")
+        assert "function_failures" not in await box.do("reset")
+        await box.put("a")
+        assert (await box.do("reset", keep=True))["function_failures"] == [line]
+        assert "function_failures" not in await box.do("reset")
+
+
 @pytest.mark.slow
 async def test_the_triggers_of_the_server_serve_only_the_sandboxes_that_ask():
     with listening() as endpoint:

@@ -2,17 +2,31 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Socket } from "node:net";
+import { textOf, warn, withCause } from "./errors.js";
 import type { NamedTables, Use } from "./named-tables.js";
 import type { Sandbox } from "./sandbox.js";
 import { TIMEOUT_MS as CONTROL_MS } from "./server/control.js";
-import type { Handler, Trigger, TriggerSettings } from "./triggers.js";
+import type { DiscardedRecord, Handler, StreamRecord, Trigger, TriggerSettings, WaitOptions } from "./triggers.js";
 
 const TIMEOUT_MS = 900_000; // Lambda: the maximum duration of a call
+const ERRORS_MAX = 100;
+const QUOTED_MAX = 1_000; // the server shortens the text of an error
+const FAILURE = /^trinamo: the trigger (\S+) (keeps failing|has discarded)/;
 
 interface Next {
   running: boolean;
   request_id?: string;
   event?: unknown;
+}
+
+interface Batch extends Pick<DiscardedRecord, "error" | "condition"> {
+  records: StreamRecord[];
+}
+
+interface Replay {
+  replayed: number;
+  left: number;
+  error: string | null;
 }
 
 interface Polling {
@@ -21,16 +35,14 @@ interface Polling {
   use: Use;
   socket?: Socket;
   isInCall: boolean;
-  /** The error of the last call. */
-  failure?: { error: unknown } | undefined;
+  /** What the function has last thrown in this test, by the text that the server has got. */
+  errors: Map<string, unknown>;
 }
 
 export class Functions {
   readonly #all = new Set<Polling>();
   /** The name of the running test. */
   #test: string | undefined;
-  /** The triggers for which the running test has waited. */
-  #seen = new Set<Polling>();
   readonly #calling = new AsyncLocalStorage<string>();
 
   constructor(
@@ -55,7 +67,7 @@ export class Functions {
     const { name } = await this.sandbox.trackSetup(this.sandbox.send<{ name: string }>("POST", "/triggers", members));
     const use = { subject: `the trigger ${name}`, table, needsStream: true, test };
     this.namedTables.watch(use);
-    const polling = { name, isOfTest: test !== undefined, use, isInCall: false };
+    const polling = { name, isOfTest: test !== undefined, use, isInCall: false, errors: new Map() };
     this.#all.add(polling);
     this.#poll(polling, handler, !!settings.reportFailures)
       .catch((error) => this.#all.has(polling) && warn(`the trigger ${name} has stopped: ${textOf(error)}`))
@@ -63,30 +75,79 @@ export class Functions {
     return { name, remove: () => this.#remove(polling) };
   }
 
-  async caughtUp(options: { timeoutMs?: number }): Promise<void> {
-    const { timeoutMs, ...others } = Object(options);
+  async caughtUp(options: WaitOptions): Promise<void> {
+    const { timeoutMs, allowDiscards = false, ...others } = Object(options);
     const isValid = timeoutMs === undefined || (Number.isFinite(timeoutMs) && timeoutMs > 0);
-    if (typeof options !== "object" || Object.keys(others).length > 0 || !isValid) {
-      throw new Error("trinamo: triggers.caughtUp takes { timeoutMs }, a number of milliseconds above 0");
+    if (
+      typeof options !== "object" ||
+      Object.keys(others).length > 0 ||
+      !isValid ||
+      allowDiscards !== !!allowDiscards
+    ) {
+      throw new Error(
+        "trinamo: triggers.caughtUp takes timeoutMs, a number of milliseconds above 0, and allowDiscards, true or false",
+      );
     }
-    if (!this.hasTriggers) {
-      throw new Error('trinamo: there is no trigger; call triggers.add, or set "trinamo.triggers" in package.json');
-    }
+    this.#requireTriggers();
     try {
-      const body = { timeout: timeoutMs && timeoutMs / 1000 };
+      const body = { timeout: timeoutMs && timeoutMs / 1000, allow_discards: allowDiscards };
       await this.sandbox.send("POST", "/catch-up", body, (socket) => socket.setTimeout(CONTROL_MS + (timeoutMs ?? 0)));
     } catch (error) {
-      const failed = [...this.#all].find(({ name }) => textOf(error).includes(`the trigger ${name} keeps failing`));
-      const { failure } = failed ?? {};
-      throw failure ? failure.error : error;
-    } finally {
-      this.#seen = new Set(this.#all);
+      const { message } = error as Error;
+      const [, name, verb] = FAILURE.exec(message) ?? [];
+      if (!name) throw error;
+      const own = this.#errorOf(name, message);
+      if (verb === "keeps failing") throw own ? own.error : error;
+      const line = `${message.replace(/^trinamo: /, "")}. If the test expects that, call caughtUp({ allowDiscards: true })`;
+      if (!own) throw new Error(`trinamo: ${line}`);
+      warn(line); // the function's own error does not name the records
+      throw own.error;
     }
+  }
+
+  async discarded(): Promise<DiscardedRecord[]> {
+    this.#requireTriggers();
+    const found: DiscardedRecord[] = [];
+    for (const trigger of await this.sandbox.triggersWithDiscards()) {
+      const { discarded } = await this.sandbox.askTrigger<{ discarded: Batch[] }>("GET", "discarded", trigger);
+      for (const { records, error, condition } of discarded) {
+        found.push(...records.map((record) => ({ ...record, trigger, error, condition })));
+      }
+    }
+    return found;
+  }
+
+  async replay(): Promise<number> {
+    this.#requireTriggers();
+    this.sandbox.isUsed = true;
+    let count = 0;
+    let failure: { error: unknown } | undefined;
+    for (const name of await this.sandbox.triggersWithDiscards()) {
+      const { replayed, left, error } = await this.sandbox.askTrigger<Replay>("POST", "replay", name);
+      count += replayed;
+      if (!left) continue;
+      const line = `trinamo: the trigger ${name} has not processed ${left} of its discarded records: ${error}`;
+      failure ??= this.#errorOf(name, line) ?? { error: new Error(line) };
+    }
+    if (failure) throw failure.error;
+    return count;
+  }
+
+  #requireTriggers(): void {
+    if (this.hasTriggers) return;
+    throw new Error('trinamo: there is no trigger; call triggers.add, or set "trinamo.functions" in package.json');
+  }
+
+  /** Returns what the function of a trigger in this process has thrown, if a line of the server quotes that. */
+  #errorOf(name: string, line: string): { error: unknown } | undefined {
+    const errors = [...this.#all].find((each) => each.name === name)?.errors ?? [];
+    const quoted = [...errors].filter(([text]) => line.includes(text.slice(0, QUOTED_MAX)));
+    const [longest] = quoted.sort(([one], [other]) => other.length - one.length);
+    return longest && { error: withCause(longest[1]) };
   }
 
   beginTest(name: string): void {
     this.#test = name;
-    this.#seen.clear();
     for (const each of this.#all) each.socket?.ref(); // the test may wait only for its function
   }
 
@@ -97,11 +158,9 @@ export class Functions {
     for (const each of all) each.socket?.unref();
     await reset();
     for (const each of all) {
-      const { name, failure } = each;
-      if (failure && !this.#seen.has(each))
-        warn(`the function of the trigger ${name} failed: ${textOf(failure.error)}`);
+      const { name } = each;
       if (each.isInCall) warn(`the function of the trigger ${name} outlives its test, and may affect the next`);
-      each.failure = undefined;
+      each.errors.clear();
       if (each.isOfTest && sharesData) await this.#remove(each);
       if (each.isOfTest) this.#all.delete(each);
     }
@@ -136,10 +195,11 @@ export class Functions {
       try {
         const reply = await this.#calling.run(polling.name, handler, event, context, undefined as never);
         ended = { request_id, reply: sendsReply ? JSON.parse(JSON.stringify(reply ?? null)) : null };
-        polling.failure = undefined;
       } catch (error) {
-        ended = { request_id, error: textOf(error) };
-        polling.failure = { error };
+        const text = textOf(error);
+        ended = { request_id, error: text };
+        // The first discard is reported, so the oldest errors stay.
+        if (polling.errors.size < ERRORS_MAX || polling.errors.has(text)) polling.errors.set(text, error);
       }
       polling.isInCall = false;
     }
@@ -174,17 +234,4 @@ function contextOf(name: string, requestId: string): object {
 
 function pathOf({ name }: Polling): string {
   return `/triggers/${encodeURIComponent(name)}`;
-}
-
-/** A function may throw anything, such as an object without a prototype. */
-function textOf(error: unknown): string {
-  try {
-    return String(error).replace(/\p{Cc}|\p{Cs}/gu, " ");
-  } catch {
-    return "an error without a text";
-  }
-}
-
-function warn(line: string): void {
-  process.stderr.write(`trinamo: ${line}\n`);
 }

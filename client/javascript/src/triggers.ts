@@ -14,6 +14,24 @@ export interface StreamRecord {
     SequenceNumber: string;
     ApproximateCreationDateTime: number;
   };
+  /** Only a deletion by TTL has it. */
+  userIdentity?: { type: "Service"; principalId: "dynamodb.amazonaws.com" };
+}
+
+export interface DiscardedRecord extends StreamRecord {
+  /** The name of the trigger. */
+  trigger: string;
+  /** The error of the last call, as text. It is null if the function never got the record. */
+  error: string | null;
+  /** Why Lambda gives up, such as "RetryAttemptsExhausted". */
+  condition: string;
+}
+
+export interface WaitOptions {
+  /** 20,000 by default. */
+  timeoutMs?: number;
+  /** Whether the test expects that a trigger discards records. */
+  allowDiscards?: boolean;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: it must fit the types of both the SDK and aws-lambda
@@ -51,10 +69,21 @@ export const triggers = {
     return openFile().functions.add(table, handler as Handler<unknown>, settings ?? {});
   },
   /**
-   * Resolves when the sandbox's triggers have processed all changes. Rejects if a function keeps failing, or after
-   * `timeoutMs`, which is 20,000 by default. That error names what blocks a trigger.
+   * Resolves when the sandbox's triggers have processed all changes. Rejects with a function's error if it keeps
+   * failing, or if records were discarded since the last wait. After `timeoutMs`, the error names what blocks a trigger.
    */
-  async caughtUp(options: { timeoutMs?: number } = {}): Promise<void> {
+  async caughtUp(options: WaitOptions = {}): Promise<void> {
     return openFile().functions.caughtUp(options);
+  },
+  /** Resolves to the records that the triggers have discarded in this test, and that no replay has delivered. */
+  async discarded(): Promise<DiscardedRecord[]> {
+    return openFile().functions.discarded();
+  },
+  /**
+   * Gives the functions each discarded record again, and resolves to their number. If a call fails, its record stays
+   * discarded, and this rejects with the function's error.
+   */
+  async replay(): Promise<number> {
+    return openFile().functions.replay();
   },
 };

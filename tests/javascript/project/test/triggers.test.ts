@@ -64,9 +64,34 @@ test("an error that no wait has thrown is printed", async () => {
 
 test("a wait with a timeout says what blocks the trigger", async () => {
   await expect(triggers.caughtUp({ timeoutMs: 0 })).rejects.toThrow("milliseconds above 0");
-  await triggers.add("orders", () => {}, { batchingWindow: 60 });
+  let release = () => {};
+  await triggers.add("orders", () => new Promise<void>((resolve) => (release = resolve)));
   await order("late");
   await expect(triggers.caughtUp({ timeoutMs: 200 })).rejects.toThrow("has not caught up within 0.2 s, because");
+  const timer = setInterval(() => release(), 10);
+  await triggers.caughtUp().finally(() => clearInterval(timer));
+});
+
+test("a wait throws the error of a discard once, with the errors inside it, and a replay delivers the record", async () => {
+  const inner = new TypeError("no total");
+  const error = Object.assign(new Error("the batch failed"), { recordErrors: [inner] });
+  let isRepaired = false;
+  const handler = (event: StreamEvent) => {
+    if (idsOf(event).includes("bad") && !isRepaired) throw error;
+  };
+  await triggers.add("orders", handler, { retries: 0, batchSize: 1, batchingWindow: 60 });
+  await order("bad");
+  await order("good");
+  await expect(triggers.caughtUp()).rejects.toBe(error);
+  expect(error.cause).toBe(inner);
+  await triggers.caughtUp();
+  expect(await triggers.discarded()).toMatchObject([
+    { dynamodb: { Keys: { id: { S: "bad" } } }, error: "Error: the batch failed; caused by TypeError: no total" },
+  ]);
+  await expect(triggers.replay()).rejects.toBe(error);
+  isRepaired = true;
+  expect(await triggers.replay()).toBe(1);
+  expect(await triggers.discarded()).toEqual([]);
 });
 
 test("the triggers have ended with their suite and their tests", async () => {

@@ -27,7 +27,7 @@ from trinamo.bugs.chaos.records import held_locks
 from trinamo.bugs.chaos.records.plans import USUAL, Plan
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.records.results import Result
-from trinamo.bugs.chaos.records.runs import Address, Request, Run, Site
+from trinamo.bugs.chaos.records.runs import DELIVERY, Address, Request, Run, Site
 from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -136,6 +136,11 @@ class Trace:
     def named_calls(self) -> Mapping[Hashable, TracedCall]:
         """The calls by the name that their adapter has given them."""
         return self._named
+
+    @property
+    def delivery_calls(self) -> list[TracedCall]:
+        """The calls that stand for the deliveries to a trigger's function."""
+        return [call for address, call in self.calls.items() if address.site.operation == DELIVERY]
 
     @property
     def invites_retry(self) -> bool:

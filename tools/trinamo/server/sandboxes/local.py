@@ -256,6 +256,7 @@ class LocalSandboxes:
             "requests": sandbox.requests,
             "observations": sandbox.watcher and sandbox.watcher.adviser.observations(*now),
             "faults": [each for each in self._cluster.faults.show() if each.get("account") == id_],
+            **sandbox.triggers.report(is_final=is_final),
         }
 
     def _watcher(self, spec: SandboxSpec) -> "Watcher | None":

@@ -17,12 +17,15 @@ async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tre
     used = await usage.snapshot(("counts", "minutes", "keys"), account=id_)
     observations = [part["observations"] for part in parts if part["observations"]]
     large = sum(each["large"] for each in observations)
+    names = "function_output", "function_failures"
+    of_functions = {name: [line for part in parts for line in part[name]] for name in names}
     return {
         "requests": sum(part["requests"] for part in parts),
         "usage": usage.report(used, account=id_),
         "findings": _findings(observations, usage),
         "faults": _faults([fault for part in parts for fault in part["faults"]]),
         **({"large": large} if large else {}),
+        **{name: lines for name, lines in of_functions.items() if lines},
     }
 
 

@@ -36,6 +36,7 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
     "timeout": _SECONDS,
     "advice": (lambda value: isinstance(value, bool), "true or false"),
     "triggers": (lambda value: isinstance(value, bool), "true or false"),
+    "allow_discards": (lambda value: isinstance(value, bool), "true or false"),
     "request_id": _NAME,
     "reply": (lambda _: True, "JSON"),
     "error": (lambda value: isinstance(value, str), "a string"),
@@ -98,8 +99,9 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         return await sandboxes.poll_trigger(request.path["id"], request.path["name"], ended)
 
     async def catch_up(request: ControlRequest) -> Tree:
-        body = _checked("the wait for triggers", request, "timeout")
-        await sandboxes.wait_for_triggers(request.path["id"], body.get("timeout", WAIT_MAX_S))
+        body = _checked("the wait for triggers", request, "timeout", "allow_discards")
+        limit_s, allow_discards = body.get("timeout", WAIT_MAX_S), body.get("allow_discards", False)
+        await sandboxes.wait_for_triggers(request.path["id"], limit_s, allow_discards=allow_discards)
         return {"caught_up": True}
 
     async def initial_tables(request: ControlRequest) -> Tree:

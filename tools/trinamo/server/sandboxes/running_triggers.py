@@ -4,16 +4,21 @@
    the tables are restored. So no record or position passes from one test to the next.
 2. A function may write to its sandbox. So a stop waits for the calls in progress, before the sandbox holds back requests.
 3. A handler has its own process in each sandbox, whose SDKs reach only that sandbox. The process outlasts resets.
+4. A failure that no wait has reported is in the sandbox's next report, as is the output of its handlers.
 """
 
+from collections import deque
 from collections.abc import Mapping
+from functools import partial
 from typing import Final, Protocol
 
 import attrs
 import trio
 
 from trinamo.base import Tree
+from trinamo.base.text import printable
 from trinamo.server.triggers.call_hold import Caller
+from trinamo.server.triggers.discards import keys_text
 from trinamo.server.triggers.functions import Function, LocalHandler, url_function
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.polled_function import PolledFunction
@@ -23,6 +28,7 @@ from trinamo.triggers import StartingPosition
 from trinamo.world import Clock
 
 SANDBOX_MEMBER: Final = "trinamoSandbox"
+REPORTED_MAX: Final = 1_000  # the last lines of output, and the last failures
 
 
 class _Keys(Protocol):
@@ -38,13 +44,33 @@ class _Keys(Protocol):
     def secret(self) -> str: ...
 
 
-@attrs.frozen(eq=False)
+@attrs.define(eq=False)
 class _Running:
     trigger: Trigger
     caller: Caller
     """Identifies the calls of its function, so that a stop can wait for them."""
     polled: PolledFunction | None
     """For a trigger without a URL: the stand-in for its function, from which a client fetches the events."""
+    known_error: str | None = None
+    """The last error at the end of the last wait."""
+
+    def unnoticed_failure(self) -> str | None:
+        if discard := self.take_discard():
+            return discard
+        error = self.trigger._invoker.last_error
+        if error in (None, self.known_error):
+            return None
+        return f"the function of the trigger {self.trigger.name} failed: {error}"
+
+    def take_discard(self) -> str | None:
+        """Return one line about the discards since the last such call, if there are any."""
+        invoker = self.trigger._invoker
+        error, invoker.unreported = invoker.unreported, None
+        if error is None:
+            return None
+        keys = keys_text(record for batch in self.trigger.discarded for record in batch.records)
+        records = f"the records of {keys}" if keys else "records"  # a replay has delivered them since
+        return printable(f"the trigger {self.trigger.name} has discarded {records}: {error}")
 
 
 class RunningTriggers:
@@ -60,6 +86,8 @@ class RunningTriggers:
         """By handler and Region."""
         self._processes: trio.Nursery | None = None
         self._ended = trio.Event()
+        self._output: deque[str] = deque(maxlen=REPORTED_MAX)
+        self._failures: deque[str] = deque(maxlen=REPORTED_MAX)
 
     def __repr__(self) -> str:
         return f"<RunningTriggers of {self._sandbox.id} {list(self._running)}>"
@@ -95,9 +123,13 @@ class RunningTriggers:
             await nursery.start(self._keep_processes)
         assert self._processes is not None
         if (handler, region) not in self._local:
-            function = self._handlers.function(handler, self._sandbox.id, region, self._processes)
+            on_output = partial(self._keep_output, handler.name)
+            function = self._handlers.function(handler, self._sandbox.id, region, self._processes, on_output)
             self._local[handler, region] = function
         return self._local[handler, region]
+
+    def _keep_output(self, name: str, text: str) -> None:
+        self._output += (printable(f"{name} | {line.expandtabs(4)}") for line in text.rstrip().split("\n"))
 
     async def _keep_processes(self, *, task_status: trio.TaskStatus[None]) -> None:
         async with trio.open_nursery() as self._processes:
@@ -129,6 +161,8 @@ class RunningTriggers:
             await self._triggers.hold.begin(hold, callers.__contains__)
         finally:
             for trigger_name, running in stopping.items():
+                if failure := running.unnoticed_failure():
+                    self._failures.append(failure)
                 self._cancel(trigger_name, running)
             self._triggers.hold.end(hold)
 
@@ -155,13 +189,28 @@ class RunningTriggers:
             for name, running in list(self._running.items()):
                 waited_for = running.trigger
                 try:
-                    await running.trigger.caught_up()
+                    await running.trigger._catch_up()
                 except Exception as error:  # noqa: BLE001 - it is that of the user's function
                     failure = f"the trigger {name} keeps failing: {error}"
                     break
         finished = {name: each.trigger._invoker.finished_records for name, each in self._running.items()}
         late = waited_for._why_late(limit_s) if waited_for and limit.cancelled_caught else None
         return {"finished": finished, "failure": failure, "late": late}
+
+    def end_wait(self, *, takes_discards: bool) -> list[str]:
+        """Note that a client knows the failures so far. Return a line for each trigger with new discards."""
+        for running in self._running.values():
+            running.known_error = running.trigger._invoker.last_error
+        discards = (each.take_discard() for each in self._running.values() if takes_discards)
+        return list(filter(None, discards))
+
+    def report(self, *, is_final: bool) -> Tree:
+        """Return the `function_output` and the `function_failures` since the last final report."""
+        report = {"function_output": list(self._output), "function_failures": list(self._failures)}
+        if is_final:
+            self._output.clear()
+            self._failures.clear()
+        return report
 
     def polled(self, name: str) -> PolledFunction | None:
         running = self._running.get(name)

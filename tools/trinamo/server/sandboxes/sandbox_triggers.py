@@ -38,7 +38,12 @@ class SandboxTriggers:
         self._everywhere = local.everywhere
         self._sandboxes = local.by_id
         self._nursery: trio.Nursery | None = None
-        local.steps |= {"stop triggers": self._stop, "catch up": self._catch_up, "poll": self._poll}
+        local.steps |= {
+            "stop triggers": self._stop,
+            "catch up": self._catch_up,
+            "end wait": self._end_wait,
+            "poll": self._poll,
+        }
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the triggers that are started in this process, until cancelled."""
@@ -125,6 +130,22 @@ class SandboxTriggers:
     async def _stop(self, id_: str, name: str | None) -> None:
         if (sandbox := self._sandboxes.get(id_)) is not None:
             await sandbox.triggers.stop(name)
+
+    async def wait_for_client(self, sandbox: Sandbox, limit_s: float, *, allow_discards: bool) -> None:
+        """Like `caught_up`, but it also fails, once, if records were discarded."""
+        id_ = sandbox.spec.id
+        try:
+            await self.caught_up(sandbox, limit_s)
+        except BadControlRequest:
+            await self._everywhere("end wait", id_=id_, takes_discards=False)
+            raise
+        parts = await self._everywhere("end wait", id_=id_, takes_discards=True)
+        if (discards := [line for part in parts for line in part]) and not allow_discards:
+            raise BadControlRequest("; ".join(discards))
+
+    async def _end_wait(self, id_: str, takes_discards: bool) -> list[str]:
+        sandbox = self._sandboxes.get(id_)
+        return [] if sandbox is None else sandbox.triggers.end_wait(takes_discards=takes_discards)
 
     async def caught_up(self, sandbox: Sandbox, limit_s: float = WAIT_MAX_S) -> None:
         """Return when the triggers have processed all records, including those that their functions have written.

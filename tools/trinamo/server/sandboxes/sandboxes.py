@@ -348,8 +348,8 @@ class Sandboxes:
         async with self._find(id_).control_lock:
             await self._triggers.remove(self._find(id_), name)
 
-    async def wait_for_triggers(self, id_: str, limit_s: float) -> None:
-        await self._triggers.caught_up(self._find(id_), limit_s)
+    async def wait_for_triggers(self, id_: str, limit_s: float, *, allow_discards: bool) -> None:
+        await self._triggers.wait_for_client(self._find(id_), limit_s, allow_discards=allow_discards)
 
     async def poll_trigger(self, id_: str, name: str, ended: Tree) -> Tree:
         return await self._triggers.poll(self._find(id_), name, ended)

@@ -1,14 +1,14 @@
 """Gives the deliveries of triggers to the trace of their test, and tells which requests a trigger's function sends.
 
 A delivery belongs to the test that has last used the trigger's account. The npm package names the trigger in the caller
-header of its function's requests. A URL or a handler's process sends no header, so such functions take turns, and a request
-without the header belongs to the one that is running. If the test sends no header either, that holds only for a write whose
-operation and table the test has not used between deliveries.
+header of its function's requests. A URL or a handler's process does not know its trigger, so such functions take turns. A
+request belongs to the running one if its header has `trigger=*`, or if it has no header. If the test sends no header either,
+the latter holds only for a write whose operation and table the test has not used between deliveries.
 """
 
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
-from typing import Any
+from typing import Any, Final
 
 import attrs
 import trio
@@ -20,6 +20,8 @@ from trinamo.bugs.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.repeats.traces import Trace
 
+_RUNNING: Final = "*"
+
 
 @attrs.define(eq=False)
 class Deliveries:
@@ -29,7 +31,7 @@ class Deliveries:
     """That of the test that has sent the latest request."""
     _test_sends_header: bool = False
     _running: tuple[Trace, str] | None = None
-    """The test and the trigger of the function without a header that is running."""
+    """The test and the trigger of the URL or process that is running."""
     _turn: trio.Lock = attrs.Factory(trio.Lock)
 
     async def deliver(
@@ -53,9 +55,9 @@ class Deliveries:
 
     def function_of(self, request: ApiRequest, sender: Sender) -> tuple[Trace, Sender] | None:
         """If a trigger's function sends a request, return the trace of its test, and the sender with the function's call."""
-        if sender.trigger and self.trace is not None:
+        if sender.trigger not in ("", _RUNNING) and self.trace is not None:
             trace, trigger = self.trace, sender.trigger
-        elif self._running is not None and self._is_of_running_function(request, self._running[0]):
+        elif self._running and (sender.trigger or self._is_of_running_function(request, self._running[0])):
             trace, trigger = self._running
         else:
             return None

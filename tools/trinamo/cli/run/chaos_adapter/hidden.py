@@ -124,6 +124,7 @@ class HiddenExecutions:
             variables = {**environment, **_written(Path(folder), lists)}
             # These variables keep the execution from adding to the CI job's outputs and to the coverage data.
             variables |= diverted(self.command.environment, Path(folder))
+            self._cluster.local_handlers.is_muted = True
             try:
                 with Progress(sys.stderr, read_status).shown():
                     execution = await self.command.execute(

@@ -144,6 +144,8 @@ class Recorder:
         now = self._cluster.clock.monotonic
         if function := account.deliveries.function_of(request, caller):
             trace, caller = function
+        elif caller.trigger:  # its records are not those of a test, but seeds, for example
+            return await following(request)
         else:
             trace = self.traces[self._test_of(account, caller, request)]
             account.deliveries.note_test(request, trace)

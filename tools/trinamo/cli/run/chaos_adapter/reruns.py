@@ -18,7 +18,7 @@ import click
 
 from trinamo.bugs.chaos.records.plans import USUAL
 from trinamo.bugs.chaos.records.reasons import Reason
-from trinamo.bugs.chaos.records.runs import DELIVERY, Site
+from trinamo.bugs.chaos.records.runs import Site
 from trinamo.bugs.chaos.site_names import name_of
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.findings.text import counted
@@ -272,11 +272,7 @@ class TestReruns:
 
 def _delivery_sites(trace: Trace) -> set[Site]:
     """Return the sites of the deliveries to functions under test. One that sends no request may only collect a test's records."""
-    return {
-        address.site
-        for address, call in trace.calls.items()
-        if address.site.operation == DELIVERY and len(call.requests) > 1
-    }
+    return {call.requests[0].site for call in trace.delivery_calls if len(call.requests) > 1}
 
 
 def has_passed(trace: Trace, execution: Execution) -> bool:

@@ -19,6 +19,7 @@ from trinamo.bugs.chaos.deployment.model import Deployment
 from trinamo.bugs.chaos.records.reasons import Reason
 from trinamo.bugs.chaos.rules import KINDS
 from trinamo.bugs.chaos.selection.budget import stages_of
+from trinamo.bugs.chaos.site_names import name_of
 from trinamo.bugs.chaos.suite import Suite
 from trinamo.bugs.sources.commands import run_command
 from trinamo.bugs.sources.sources import Sources
@@ -79,6 +80,7 @@ def _set_up(command: Command, wishes: Wishes, suite: Suite) -> None:
     preload = Path(__file__).with_name("jest_preload.cjs").as_posix()
     node_options = command.environment.get("NODE_OPTIONS", "")
     command.environment["NODE_OPTIONS"] = f'{node_options} --require "{preload}"'.lstrip()
+    command.cluster.local_handlers.project_root = Path.cwd()
     if wishes.chaos_allow_effects:
         command.environment["TRINAMO_ALLOW_EFFECTS"] = "1"
     # Some kinds of bugs are found by comparing requests with the tables and roles of the *deployment*: the project's
@@ -217,11 +219,17 @@ class Search:
                 await self._repeats.begin(repeating, self._stages[0], _kinds_of(self._wishes))
                 left = coverage.skipped.keys() - coverage.examined
                 self._unrepeated = {site: coverage.skipped[site] for site in left}
+                self._unrepeated |= dict.fromkeys(left & self._sites_beside_triggers(), Reason.TRIGGER)
         self._reruns.plan(self._tests)
         for number, stage in enumerate(self._stages):
             if number:  # `begin` has made the repeats of the first stage
                 await self._repeats.go_on(stage)
             await self._reruns.finish_stage(number)
+
+    def _sites_beside_triggers(self) -> set[str]:
+        """Name the sites of the tests in which a trigger has delivered records."""
+        traces = (each for each in self._tests.values() if each.delivery_calls)
+        return {name_of(site) for trace in traces for site in trace.sites}
 
     async def _hand_over(self) -> None:
         """Let pytest examine its own tests, if the command has any."""
