@@ -7,6 +7,7 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from project.sources import ROOT
+from project.topics import SOURCES
 from trinamo.bugs.advice.findings import AdviceRule
 from trinamo.bugs.chaos.rules import KINDS
 
@@ -52,7 +53,7 @@ def test_an_alias_prints_each_rule_that_it_stands_for():
 )
 def test_the_output_for_a_helper_is_its_file(topic, suffix):
     saved = run_in_process("explain", topic).stdout.splitlines()
-    assert saved == (ROOT / f"docs/recipes/transact.{suffix}").read_text().splitlines()
+    assert saved == (ROOT / SOURCES[f"transact.{suffix}"]).read_text().splitlines()
 
 
 def test_an_unknown_topic_gets_a_suggestion():
