@@ -93,7 +93,7 @@ def test_a_child_changes_a_dev_cluster_only_if_that_is_listed(project, runner, i
     with serving("--init", str(project.folder / "tables.json"), "--nodes", "1") as dev:
         developer = RunningCluster(dev.url, None, "us-east-1")
         developer.request("PutItem", {"TableName": "notes", "Item": {"id": {"S": "work"}}})
-        listed = [dev.url.replace("http://127.0.0.1", "localhost")] * is_listed
+        listed = [dev.url.replace("127.0.0.1", "localhost")] * is_listed
         project.configure(init="tables.json", nodes=1, passThrough=listed)
         assert "1 passed" in project.run(
             *RUNNERS[runner], "dev.test", DEV_URL=dev.url, IS_LISTED="1" * is_listed

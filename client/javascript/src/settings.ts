@@ -17,13 +17,14 @@ export interface Settings {
   nodes?: 1 | 3;
   regions?: boolean;
   triggers?: boolean;
+  /** Each is a host, or `host:port`. In the file, it may also be a URL. */
   passThrough?: string[];
   /** KEY:SECRET */
   testKeys?: string;
 }
 
 const isString = (value: unknown) => typeof value === "string";
-const isStrings = (value: unknown) => Array.isArray(value) && value.every(isString);
+const isStrings = (value: unknown): value is string[] => Array.isArray(value) && value.every(isString);
 const isObject = (value: unknown): value is object => typeof value === "object" && !!value && !Array.isArray(value);
 
 const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: string]>([
@@ -36,7 +37,7 @@ const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: 
   ["nodes", [(value) => value === 1 || value === 3, "the number 1 or 3"]],
   ["regions", [(value) => typeof value === "boolean", "true or false"]],
   ["triggers", [(value) => typeof value === "boolean", "true or false"]],
-  ["passThrough", [isStrings, "a list of host names"]],
+  ["passThrough", [(value) => isStrings(value) && value.every(hostOf), "a list of hosts or URLs"]],
   ["testKeys", [(value) => isString(value) && /^[^\s:/]+:\S+$/.test(value), "KEY:SECRET, without spaces"]],
 ]);
 
@@ -47,7 +48,7 @@ export function readSettings(testFile: string): Settings {
     const field: unknown = existsSync(path) ? JSON.parse(readFileSync(path, "utf8").trim()).trinamo : undefined;
     if (field !== undefined) {
       check(field, path);
-      return { ...field, folder };
+      return { ...field, passThrough: field.passThrough?.map(hostOf) ?? [], folder };
     }
     if (dirname(folder) === folder) return { folder: process.cwd() };
   }
@@ -60,6 +61,12 @@ export function copiesTriggers({ triggers, functions }: Settings): boolean {
 
 export function passesThrough({ passThrough }: Settings, host: string, port: unknown): boolean {
   return passThrough?.some((each) => each === host || each === `${host}:${port}`) ?? false;
+}
+
+/** Returns the host and port of a URL, or "" if it is invalid. Any other address is a host already. */
+function hostOf(address: string): string {
+  if (!address.includes("://")) return address;
+  return URL.canParse(address) ? new URL(address).host : "";
 }
 
 function check(field: unknown, path: string): asserts field is Omit<Settings, "folder"> {
