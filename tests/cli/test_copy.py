@@ -124,12 +124,22 @@ def test_settings_that_the_target_lacks_are_named(sides):
         "trinamo: warning: these settings of orders are not copied: point-in-time recovery",
     ]
     assert items(sides.target, "new-orders") == items(sides.source)
-    added = [{"Create": INDEXED["GlobalSecondaryIndexes"][0]}]
-    sides.target.update_table(
-        TableName="new-orders",
-        AttributeDefinitions=INDEXED["AttributeDefinitions"],
-        GlobalSecondaryIndexUpdates=added,
+
+    def change_index(**change):
+        sides.target.update_table(
+            TableName="new-orders",
+            AttributeDefinitions=INDEXED["AttributeDefinitions"],
+            GlobalSecondaryIndexUpdates=[change],
+        )
+
+    [index] = INDEXED["GlobalSecondaryIndexes"]
+    change_index(
+        Create=index | {"KeySchema": [*index["KeySchema"], {"AttributeName": "id", "KeyType": "RANGE"}]}
     )
+    error = run_in_process(*sides.words, "--table", "orders=new-orders").stderr.splitlines()[-1]
+    assert "new-orders has an index by-owner that differs from the source's (delete it, and" in error
+    change_index(Delete={"IndexName": "by-owner"})
+    change_index(Create=index)
     assert run_in_process(*sides.words, "--table", "orders=new-orders").status == 0
     assert list(Path().iterdir()) == []
 

@@ -86,10 +86,27 @@ async def test_a_copy_without_the_sources_ttl_is_incomplete_until_a_run_adds_it(
         await set_ttl(copier, "orders", "ends")
         copier.relay.reject(denied, "AccessDeniedException")
         [found] = await (await copier.open()).losses()
-        assert found.startswith(loss)
+        assert found.startswith(f"lacks {loss}")
         copier.relay.clear()
         assert await (await copier.open()).losses() == []
         assert "ends" in str(await copier.relay.ask("DescribeTimeToLive", {"TableName": "copy"}))
+
+
+async def test_nobody_is_told_to_add_a_local_index(autojump_clock):
+    def keys(sort):
+        return [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
+
+    types = [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "at", "size")]
+    index = {"IndexName": "by-size", "KeySchema": keys("size"), "Projection": {"ProjectionType": "ALL"}}
+    async with copying(
+        KeySchema=keys("at"), AttributeDefinitions=types, LocalSecondaryIndexes=[index]
+    ) as copier:
+        await copier.relay.ask(
+            "CreateTable", table("copy", KeySchema=keys("at"), AttributeDefinitions=types[:2])
+        )
+        [found] = await (await copier.open()).losses()
+        assert found.startswith("lacks the index by-size")
+        assert "--table orders=NEW" in found
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])
