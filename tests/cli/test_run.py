@@ -204,10 +204,11 @@ def test_a_report_about_no_requests_fails_the_run():
 
 
 @pytest.mark.slow
-def test_a_command_that_fails_without_a_request_gets_a_hint_about_its_port():
-    assert "use --port 8000" in ended("sys.exit(3)").stderr
-    assert "use --port 8000" in ended("sys.exit(3)", "--advice").stderr
-    assert "--port" not in ended("add(); sys.exit(3)").stderr
+def test_a_command_that_fails_without_a_request_is_told_only_that():
+    notice = "trinamo: no request reached the cluster\n"
+    assert notice in ended("sys.exit(3)").stderr
+    assert notice in ended("sys.exit(3)", "--advice").stderr
+    assert "no request" not in ended("add(); sys.exit(3)").stderr
 
 
 @pytest.mark.slow
