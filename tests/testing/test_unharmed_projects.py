@@ -1,5 +1,6 @@
 """Correct projects that a server's refusal of marked changes could easily break."""
 
+import json
 import sys
 
 import pytest
@@ -141,10 +142,13 @@ def test_it(dynamodb_url):
     passes(tmp_path, test, conftest="os.environ.setdefault('AWS_SDK_UA_APP_ID', 'shop')")
 
 
-def test_the_command_of_trinamo_run_needs_a_second_server(tmp_path, url):
-    write(tmp_path, FILES)
+@pytest.mark.parametrize("place", ["flag", "package.json"])
+def test_the_command_of_trinamo_run_needs_a_second_server(tmp_path, url, place):
     listed = url.replace("127.0.0.1", "localhost")
-    words = "run", "--other-endpoint", listed, "--", sys.executable, "script.py", url
+    settings = {"passThrough": [listed if place == "package.json" else "other.invalid"]}
+    write(tmp_path, FILES | {"package.json": json.dumps({"trinamo": settings})})
+    flags = ["--other-endpoint", listed] if place == "flag" else []
+    words = "run", *flags, "--", sys.executable, "script.py", url
     printed = python_run(tmp_path, "-m", "trinamo.cli.main", *words)
     assert ids_at(url) == ["of-the-script"], printed
 

@@ -1,4 +1,4 @@
-"""Reads the templates, functions, flags, nodes and keys that a JavaScript project names in the field "trinamo" of its package.json.
+"""Reads the templates, functions, flags, nodes, keys and servers that a JavaScript project names in the field "trinamo" of its package.json.
 
 The npm package passes the same settings to a server that it starts itself, so the tests get the same server either way.
 """
@@ -12,6 +12,7 @@ import click
 from click.core import ParameterSource
 
 from trinamo.base.aws_variables import read_test_keys
+from trinamo.base.run_mark import is_server_url
 from trinamo.cli.serve.csv_seeds import InitPath, remedy_if_missing
 
 _NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
@@ -82,6 +83,19 @@ def with_test_keys(values: dict[str, Any], folder: Path) -> dict[str, Any]:
     except ValueError as error:
         raise click.UsageError(f'{path}: "trinamo.testKeys" {error}') from None
     return values if values["test_keys"] is not None else values | {"test_keys": keys}
+
+
+def with_other_endpoints(values: dict[str, Any], folder: Path) -> dict[str, Any]:
+    """Return the values of the flags, with an `--other-endpoint` for each server of `passThrough`. Raises `click.UsageError`."""
+    path = folder / "package.json"
+    try:
+        hosts = json.loads(path.read_bytes())["trinamo"]["passThrough"]
+    except _NO_SETTING:  # the file names no hosts
+        return values
+    if not isinstance(hosts, list) or not all(isinstance(each, str) for each in hosts):
+        raise click.UsageError(f'{path}: "trinamo.passThrough" must be a list of hosts or URLs')
+    urls = (each if "://" in each else f"http://{each}" for each in hosts)
+    return values | {"other_endpoints": (*values["other_endpoints"], *filter(is_server_url, urls))}
 
 
 def with_functions(values: dict[str, Any], folder: Path) -> dict[str, Any]:
