@@ -34,6 +34,9 @@ aws_access_key_id = reader
 def test_a_profile_keeps_only_a_key_that_means_something_to_the_cluster(tmp_path, auth, key_ids):
     (tmp_path / ".aws").mkdir()
     (tmp_path / ".aws/credentials").write_text(PROFILES)
+    (tmp_path / ".aws/config").write_text(
+        '[profile account]\n[sso-session mine]\n[profile "by sso"]\nsso_session = MINE\n[default]\n'
+    )
     variables = environment_of({"HOME": str(tmp_path)}, "http://127.0.0.1:1", "us-east-1", auth)
     text = Path(variables["AWS_SHARED_CREDENTIALS_FILE"]).read_text()
     profiles = configparser.RawConfigParser()
@@ -41,6 +44,8 @@ def test_a_profile_keeps_only_a_key_that_means_something_to_the_cluster(tmp_path
     assert [
         profiles[each]["aws_access_key_id"] for each in ("work", "program", "account", "reader")
     ] == key_ids
+    assert profiles.sections()[4:] == ["by sso", "default"]
+    assert profiles["by sso"]["aws_access_key_id"] == key_ids[0]
     assert "MINE" not in text
 
 

@@ -2,7 +2,7 @@
 
 SDK v2 for JavaScript reads `~/.aws/credentials` whatever the variables name, unless `AWS_SDK_LOAD_CONFIG` is set.
 SDK v1 for Java reads it unless its own variable, `AWS_CREDENTIAL_PROFILES_FILE`, names another file.
-Code for these SDKs may name a profile of that file. So the child gets a file with the same names and local keys.
+Code for any SDK may name a profile of that file, or of `~/.aws/config`. So the child gets a file with the same names and local keys.
 """
 
 import atexit
@@ -50,16 +50,22 @@ def profile_variables(
 def _key_ids(inherited: Mapping[str, str]) -> dict[str, str]:
     """Return each profile's key ID, or "". `configparser` would reject files that the SDK accepts."""
     home = inherited.get("HOME") or inherited.get("USERPROFILE") or os.path.expanduser("~")
-    try:
-        text = Path(home, ".aws", "credentials").read_text(encoding="utf-8-sig", errors="replace")
-    except OSError:  # then the SDK cannot read it either
-        return {}
-    _, *parts = _SECTION.split(text)
+    _, *parts = _SECTION.split(_text_of(Path(home, ".aws", "credentials")))
     key_ids = {}
     for profile, settings in zip(parts[::2], parts[1::2], strict=True):
         found = _KEY_ID.search(settings)
         key_ids[profile] = found[1] if found else ""
+    for section in _SECTION.findall(_text_of(Path(home, ".aws", "config"))):
+        if section == "default" or section.startswith("profile "):
+            key_ids.setdefault(section.removeprefix("profile ").strip(" \"'"), "")
     return key_ids
+
+
+def _text_of(path: Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8-sig", errors="replace")
+    except OSError:  # then the SDK cannot read it either
+        return ""
 
 
 @cache  # a handler's process may start many times
