@@ -50,14 +50,24 @@ class Cursors(Message):
 
 
 @immutable
+class HoldStream(PartitionRequest[Done]):
+    """Keep the records from `entry` on for a few seconds, even beyond the bound on size. None ends the reader's hold."""
+
+    WIRE = "partition.hold_stream"
+    reader: str
+    entry: int | None
+
+
+@immutable
 class AdvanceCursors(PartitionRequest[Done]):
     """Move cursors forward, and trim the records of entries before `trim_below` that no consumer needs.
 
     Cursors of consumers that the partition no longer has stay where they are. `shards` are the shards to delete. Each is
-    identified by the last entry before it.
+    identified by the last entry before it. With `for_size`, the cursor of the streams passes no hold.
     """
 
     WIRE = "partition.advance_cursors"
     positions: dict[str, int]
     trim_below: int = 0
     shards: tuple[int, ...] = ()
+    for_size: bool = False

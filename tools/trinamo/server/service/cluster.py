@@ -38,6 +38,7 @@ from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, 
 from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.request_barrier import RequestBarrier
+from trinamo.server.control.stream_holds import hold_shard
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.copies import needed_triggers
@@ -147,6 +148,7 @@ class Cluster:
                 remote,
                 replicated,
                 self._table_id_of,
+                hold_shard=partial(hold_shard, self) if remote is None else None,
             ),
             self.local_handlers,
         )

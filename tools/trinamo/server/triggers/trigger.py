@@ -25,6 +25,7 @@ from trinamo.base.log import Logger
 from trinamo.base.text import printable
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import RETENTION_S
+from trinamo.server.triggers.backlogs import Backlogs
 from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED
 from trinamo.server.triggers.discards import DiscardedRecords
@@ -115,6 +116,7 @@ class Trigger:
         self._readers: dict[str, ShardReader] = {}
         self._stream: _Stream | None = None
         self._lacks_stream = False
+        self._backlogs = context.hold_shard and Backlogs(name, context.hold_shard, context.clock)
         self._nursery: trio.Nursery | None = None
         self._replay: Replay | None = None  # the last one
         self._open_shards = 0  # the readers that have not reached the end of their shard
@@ -522,8 +524,24 @@ class Trigger:
             is_ending = status == "DISABLED" and self._context.remote is None
             if not waits and not is_ending:
                 self._record_idle(generation)
+            if self._backlogs is not None:
+                await self._backlogs.renew(await self._unprocessed(shards))
             await self._wait()
         return self._end_of_missing(stream)
+
+    async def _unprocessed(self, shards: list[dict[str, Any]]) -> dict[str, str]:
+        """Return the first sequence number that each shard with a backlog needs, unless a failing batch blocks the shard."""
+        invoker, found = self._invoker, {}
+        is_blocked = any(map(invoker.keeps_failing, invoker.failed_calls))
+        for shard in shards:
+            id_, start = shard["ShardId"], shard["SequenceNumberRange"]["StartingSequenceNumber"]
+            if (reader := self._readers.get(id_)) is None:  # it waits for its parent, or was finished earlier
+                if not is_blocked and await self._read_checkpoint(id_) != FINISHED:
+                    found[id_] = start
+            elif reader.has_backlog and not reader.finished and not invoker.keeps_failing(id_):
+                batch = invoker.blockages.batches.get(id_)
+                found[id_] = (batch and batch.delivery.pending) or reader.position or start
+        return found
 
     async def _describe(self, stream: _Stream) -> tuple[str, list[dict[str, Any]]]:
         """Update what is known of the present stream, and return its status and shards."""
