@@ -15,6 +15,7 @@ import attrs
 import orjson
 import trio
 
+from trinamo.model.requests.arns import aws_partition
 from trinamo.world.threads import run_users_code  # noqa: TID251 - a handler is the user's
 
 if TYPE_CHECKING:
@@ -62,13 +63,20 @@ class LambdaContext:
     log_stream_name: str = "trinamo"
     identity: None = None
     client_context: None = None
+    _timeout_s: float = attrs.field(default=TIMEOUT_S, repr=False)
 
     @property
     def log_group_name(self) -> str:
         return f"/aws/lambda/{self.function_name}"
 
     def get_remaining_time_in_millis(self) -> int:
-        return int(TIMEOUT_S * 1000)
+        """Return the whole timeout, because a call in this process has none."""
+        return int(self._timeout_s * 1000)
+
+    def members(self) -> dict[str, Any]:
+        """Return the attributes for a handler in another process."""
+        members = attrs.asdict(self, filter=lambda field, _: not field.name.startswith("_"))
+        return members | {"log_group_name": self.log_group_name}
 
 
 @attrs.frozen
@@ -104,8 +112,26 @@ class LocalHandler:
         """The name that the handler sees. Checkpoints use `name`, so they outlast a change of this one."""
         return self.declared_name or self.name
 
+    def arn(self, account: str, region: str) -> str:
+        return f"arn:{aws_partition(region)}:lambda:{region}:{account}:function:{self.function_name}"
+
     def context(self, request_id: str, arn: str) -> LambdaContext:
-        return LambdaContext(request_id, self.function_name, arn, memory_limit_in_mb=self.memory_mb)
+        return LambdaContext(
+            request_id, self.function_name, arn, memory_limit_in_mb=self.memory_mb, timeout_s=self.timeout_s
+        )
+
+    def with_lambda_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
+        """Return these variables, and those that Lambda gives every function."""
+        context = self.context("", "")
+        return {
+            "AWS_LAMBDA_LOG_GROUP_NAME": context.log_group_name,
+            "AWS_LAMBDA_LOG_STREAM_NAME": context.log_stream_name,
+            "_HANDLER": self.function,
+            **variables,
+            "AWS_LAMBDA_FUNCTION_NAME": context.function_name,
+            "AWS_LAMBDA_FUNCTION_VERSION": context.function_version,
+            "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": context.memory_limit_in_mb,
+        }
 
     def __str__(self) -> str:
         return f"{self.function} in {self.node_module.file if self.node_module else self.folder}"

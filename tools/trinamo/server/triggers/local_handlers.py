@@ -11,7 +11,6 @@ import trio
 
 from trinamo.base import run_mark
 from trinamo.model.requests import account_paths
-from trinamo.model.requests.arns import aws_partition
 from trinamo.server.triggers.functions import Function, LocalHandler
 from trinamo.world import Clock
 
@@ -55,22 +54,19 @@ class LocalHandlers:
 
         `on_output` gets a copy of what the handler prints.
         """
-        from trinamo.server.triggers.handler_process import HandlerProcess
+        from trinamo.server.triggers.handler_process import HandlerProcess, write_to_stderr
 
         account, region = account or self.account, region or self.region
-        arn = f"arn:{aws_partition(region)}:lambda:{region}:{account}:function:{handler.function_name}"
         environment = partial(self._environment, handler, account, region)
-        process = HandlerProcess(handler, arn, environment, self.clock, nursery)
-        write = process._output.write
 
-        def write_and_copy(text: str) -> None:
+        def write(name: str, text: str) -> None:
             if not self.is_muted:
-                write(text)
+                write_to_stderr(name, text)
                 if on_output is not None:
                     on_output(text)
 
-        process._output.write = write_and_copy  # type: ignore[method-assign]  # it is the one way out
-        return process.invoke
+        arn = handler.arn(account, region)
+        return HandlerProcess(handler, arn, environment, self.clock, nursery, write).invoke
 
     async def _environment(self, handler: LocalHandler, account: str, region: str) -> dict[str, str]:
         await self._serving.wait()
@@ -88,12 +84,4 @@ class LocalHandlers:
             variables["TRINAMO_ROOT"] = str(self.project_root)
         if self.mark:
             variables[run_mark.VARIABLE] = run_mark.app_id(variables.get(run_mark.VARIABLE, ""), self.mark)
-        context = handler.context("", "")
-        variables.setdefault("AWS_LAMBDA_LOG_GROUP_NAME", context.log_group_name)
-        variables.setdefault("AWS_LAMBDA_LOG_STREAM_NAME", context.log_stream_name)
-        variables.setdefault("_HANDLER", handler.function)
-        return variables | {
-            "AWS_LAMBDA_FUNCTION_NAME": context.function_name,
-            "AWS_LAMBDA_FUNCTION_VERSION": context.function_version,
-            "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": context.memory_limit_in_mb,
-        }
+        return handler.with_lambda_variables(variables)

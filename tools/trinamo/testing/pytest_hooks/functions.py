@@ -10,6 +10,7 @@ import attrs
 import pytest
 
 from trinamo.base.text import printable
+from trinamo.model.requests.arns import DEFAULT_ACCOUNT
 from trinamo.server.init.no_echo import hiding_no_echo, without_no_echo
 from trinamo.server.triggers.triggers import TriggerSpec, with_unique_names
 from trinamo.templates import Given
@@ -19,7 +20,6 @@ from trinamo.templates.initial_data import Initial, read_initial
 from trinamo.testing.clusters.loading import resolved
 from trinamo.testing.functions.importing import BadHandler, Importer
 from trinamo.testing.functions.running import Function, TemplateFunctions
-from trinamo.testing.functions.variables import FunctionVariables
 from trinamo.testing.pytest_hooks.marks import is_simulated, options_of
 from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.testing.pytest_hooks.settings import ProjectSettings
@@ -111,7 +111,8 @@ class FunctionHooks:
             specs = self._specs(initial)
             for note in initial.notes[of_tables:]:
                 self._notify(printable(without_no_echo(note, initial.no_echo)))
-            self._functions[key] = [self._imported(each) for each in specs]
+            account = self._with_defaults(parameters).get("AWS::AccountId", DEFAULT_ACCOUNT)
+            self._functions[key] = [self._imported(each, account, region) for each in specs]
         return self._functions[key]
 
     def _with_defaults(self, parameters: Mapping[str, str]) -> dict[str, str]:
@@ -146,7 +147,7 @@ class FunctionHooks:
         except ValueError as error:
             raise pytest.UsageError(printable(str(error))) from None
 
-    def _imported(self, spec: TriggerSpec) -> Function:
+    def _imported(self, spec: TriggerSpec, account: str, region: str) -> Function:
         __tracebackhide__ = True
         handler = spec.handler
         if handler is None or handler.node_module is not None:
@@ -154,7 +155,8 @@ class FunctionHooks:
         declared = {name: value for name, value in handler.variables.items() if not _ROUTING.match(name)}
         if spec.region is not None:
             declared |= dict.fromkeys(("AWS_REGION", "AWS_DEFAULT_REGION"), spec.region)
+        arn = handler.arn(spec.account or account, spec.region or region)
         try:
-            return spec, self._importer.load(handler, FunctionVariables(declared))
+            return spec, self._importer.load(handler, handler.with_lambda_variables(declared), arn)
         except BadHandler as error:
             raise pytest.UsageError(f"{_SETTING} {handler.name}: {error}") from None
