@@ -14,6 +14,26 @@ pytestmark = pytest.mark.slow
 TABLE = "orders"
 HAS_FOCUS = "return document.activeElement.textContent.startsWith(arguments[0])"
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
+RETRIES_NOTHING = """
+Transform: AWS::Serverless-2016-10-31
+Resources:
+  Orders:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      TableName: orders
+      BillingMode: PAY_PER_REQUEST
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]
+      StreamSpecification: {StreamViewType: NEW_IMAGE}
+  Mail:
+    Type: AWS::Serverless::Function
+    Properties:
+      Handler: failing.handler
+      Events:
+        Changes:
+          Type: DynamoDB
+          Properties: {Stream: !GetAtt Orders.StreamArn, StartingPosition: TRIM_HORIZON, MaximumRetryAttempts: 0}
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -174,6 +194,23 @@ def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser
         browser.wait_until("return document.querySelector('.triggers .problem')?.innerText")
         shown = browser.script("return document.querySelector('.triggers').innerText")
         assert all(each in shown for each in ("Failed", "paid.notify in /", "OSError: <b>no mail</b>"))
+
+
+def test_a_discarded_record_has_its_key_error_and_images(browser: Browser, tmp_path) -> None:
+    (tmp_path / "failing.py").write_text(
+        "def handler(event, context):\n    raise OSError('<b>no mail</b>')\n"
+    )
+    (tmp_path / "template.yaml").write_text(RETRIES_NOTHING)
+    with serving(
+        "--init", f"{tmp_path}/template.yaml", "--function", "Mail", "--region", "us-east-1"
+    ) as server:
+        browser.open(f"{server.url}/#/streams/{TABLE}")
+        put(browser, TABLE, "o1", status={"S": "<i>open</i>"})
+        browser.wait_for("orders-Mail has discarded 1 record.")
+        browser.script("document.querySelector('.discarded summary').click()")
+        browser.wait_until("return document.querySelector('.discarded .images')")
+        shown = browser.script("return document.querySelector('.discarded').innerText")
+        assert all(each in shown for each in ("o1", "OSError: <b>no mail</b>", "<i>open</i>"))
 
 
 def test_pages_only_read_until_something_is_clicked(browser: Browser) -> None:

@@ -91,7 +91,8 @@ class StreamsPage {
       return;
     }
     render(this.list, h("ul", names.map((name) => this.#entry(name, this.#streamOf(name)))));
-    render(this.triggers, triggerTable(triggers.filter((each) => each.table === chosen && has(each))));
+    const own = triggers.filter((each) => each.table === chosen && has(each));
+    render(this.triggers, triggerTable(own), own.map((trigger) => discardedTable(trigger, place)));
     const arn = this.#streamOf(chosen);
     if (this.isNewSource(arn, arn && sourceOf(this.tables.get(chosen)))) this.reader = arn ? new StreamReader(place, arn) : null;
     const problem = await this.reader?.read().catch((error) => error);
@@ -208,4 +209,48 @@ function triggerTable(triggers) {
     ),
   );
   return triggers.length > 0 && table("table", titles, rows);
+}
+
+// The newest records that a trigger has discarded.
+function discardedTable(trigger, place) {
+  const { name, replayable, last_discarded: records } = trigger;
+  const rows = records.map((record) =>
+    h(
+      "tr",
+      { key: record.eventID },
+      h("td", kind(record)),
+      h("td", discardedImages(trigger, record, place)),
+      h("td.problem", record.error ?? record.condition),
+    ),
+  );
+  const part = records.length < replayable ? `The last ${records.length} are shown. ` : "";
+  return (
+    replayable > 0 &&
+    h(
+      "section.discarded",
+      { key: `discarded ${name}` },
+      h(
+        "p",
+        h("strong", `${name} has discarded ${count(replayable, "record")}. `),
+        h("span.faint", part, "After a repair, run ", h("code", "trinamo triggers replay"), " with the trigger's name."),
+      ),
+      table("table", ["Event", "Key", "Error"], rows),
+    )
+  );
+}
+
+// The images may be large, so they are read only when they are opened.
+function discardedImages({ name, account }, { eventID, Keys }, place) {
+  const ontoggle = async ({ target }) => {
+    if (!target.open) return;
+    const query = `account=${account}&trigger=${encodeURIComponent(name)}`;
+    try {
+      const { discarded } = await view("triggers/discarded", query, place);
+      const record = discarded.flatMap((batch) => batch.records).find((each) => each.eventID === eventID);
+      render(target.lastChild, record ? sideBySide(record.dynamodb) : "It is no longer discarded.");
+    } catch (error) {
+      render(target.lastChild, h("span.problem", error.message));
+    }
+  };
+  return h("details", { own: true, ontoggle }, h("summary", keyText({ dynamodb: { Keys } })), h("div"));
 }
