@@ -28,6 +28,7 @@ def test_consecutive_seeds_have_all_workloads(first):
     seeds = range(first, first + len(WORKLOADS))
     assert {name for seed in seeds for name in draw_workloads(seed)} == set(WORKLOADS) - {
         "conflicts",
+        "discard",
         "rewinds",
         "snapshots",
     }

@@ -266,6 +266,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "throttling": (capacity_understated,),
     "transact": (end_not_seen, end_forgotten),
     "trigger": (nothing_there_at_all,),
+    "discard": (no_records,),
     "ttl": (nothing_there, deleted_by_nobody),
     "unique": (nothing_there, other_owner),
     "writes": (item_missing,),

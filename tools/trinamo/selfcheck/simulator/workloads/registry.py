@@ -24,6 +24,7 @@ from trinamo.selfcheck.simulator.workloads.queries.stock import Stock
 from trinamo.selfcheck.simulator.workloads.regions.regions import Regions
 from trinamo.selfcheck.simulator.workloads.regions.strong import Strong
 from trinamo.selfcheck.simulator.workloads.streams.copy import Copy
+from trinamo.selfcheck.simulator.workloads.streams.discard import Discard
 from trinamo.selfcheck.simulator.workloads.streams.kinesis import Kinesis
 from trinamo.selfcheck.simulator.workloads.streams.stream import Stream
 from trinamo.selfcheck.simulator.workloads.streams.trigger import Trigger
@@ -78,4 +79,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "conflicts": Conflicts,
     "rewinds": Rewinds,
     "snapshots": Snapshots,
+    "discard": Discard,
 }

@@ -80,13 +80,16 @@ class Trigger(Workload):
             begin, fewest = self.context.now(), math.inf
             while self.context.now() - begin < WITHIN_S:
                 await self.context.sleep(5 * POLL_S)
-                wrong = await self.deliveries.violations(self.records)
+                wrong = await self._violations()
                 if not wrong:
                     break
                 if len(wrong) < fewest:  # each skip takes a while, so a long backlog needs longer
                     begin, fewest = self.context.now(), len(wrong)
             nursery.cancel_scope.cancel()
         return self._operator.violations + wrong
+
+    async def _violations(self) -> list[str]:
+        return await self.deliveries.violations(self.records)
 
     async def check_last(self) -> list[str]:
         """Run two tests as a user would: with a trigger of the same name, a day in several steps, and a reset."""
@@ -108,12 +111,16 @@ class Trigger(Workload):
     async def _control(self, name: str, body: dict[str, Any]) -> bool:
         return isinstance(await self.sender.control("tester", name, body, PATIENCES_S[-1]), Done)
 
-    async def _run_trigger(self) -> None:
-        """Run a trigger that knows only the stored checkpoints."""
-        means = TriggerContext(
+    def _new_context(self) -> TriggerContext:
+        """Return the context of a trigger that knows only the stored checkpoints."""
+        return TriggerContext(
             self._ask, self._clock, self.context.wall, self.context.rng, Checkpoints(self._ask)
         )
-        trigger = Running("trigger", TABLE, MAPPING, self._call, self._operator.on_failure, means)
+
+    async def _run_trigger(self) -> None:
+        trigger = Running(
+            "trigger", TABLE, MAPPING, self._call, self._operator.on_failure, self._new_context()
+        )
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._operator.watch, trigger._invoker.blockages)
             await trigger.run()
