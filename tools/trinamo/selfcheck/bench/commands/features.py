@@ -16,6 +16,7 @@ from trinamo.selfcheck.bench.benchmarks import forwarding as forwarding_benchmar
 from trinamo.selfcheck.bench.benchmarks import hot as hot_benchmark
 from trinamo.selfcheck.bench.benchmarks import large as large_benchmark
 from trinamo.selfcheck.bench.benchmarks import regions as regions_benchmark
+from trinamo.selfcheck.bench.benchmarks import triggers as triggers_benchmark
 from trinamo.selfcheck.bench.commands.measuring import ITEMS_MAX, ITEMS_MIN, measuring
 from trinamo.selfcheck.bench.harness import options
 from trinamo.selfcheck.bench.harness.selection import SystemSelection
@@ -49,6 +50,22 @@ def feed(
         click.echo(report.feeds_as_json(found, skipped))
     else:
         report.show_feeds(found, items, skipped, Console())
+
+
+@click.command(epilog=examples("trinamo bench triggers --records 1000 --rounds 1"))
+@options.number(
+    "--records", ITEMS_MIN, ITEMS_MAX // 10, 10_000, "The number of records in the small backlog."
+)
+@options.rounds
+@options.as_json
+def triggers(records: int, rounds_: int, as_json: bool) -> None:
+    """Measure stream records per second through a Python and a Node.js handler, also with ten times the backlog."""
+    with measuring() as progress:
+        found = triggers_benchmark.measure(records, rounds_, progress)
+    if as_json:
+        click.echo(triggers_benchmark.as_json(found))
+    else:
+        triggers_benchmark.show(found, Console())
 
 
 @click.command(epilog=examples("trinamo bench regions --seconds 1 --rounds 1"))
@@ -190,4 +207,4 @@ def hot(items: int, split_heat: int, connections: int, seconds: float, rounds_: 
         hot_benchmark.show(found, Console())
 
 
-COMMANDS: Final = (feed, regions, large, backups, copy, backfill, forwarding, hot)
+COMMANDS: Final = (feed, triggers, regions, large, backups, copy, backfill, forwarding, hot)
