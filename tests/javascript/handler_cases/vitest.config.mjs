@@ -1,0 +1,1 @@
+export default { test: { hookTimeout: 60_000, setupFiles: ["trinamo/vitest"] } };
