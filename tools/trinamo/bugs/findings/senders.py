@@ -25,8 +25,6 @@ class Sender(NamedTuple):
     """The same for all requests of one call from test code into the code under test. It is unique within the test."""
     is_test_code: bool = False
     """Whether the test or its setup sends the request, to arrange or to assert."""
-    trigger: str = ""
-    """The name of the sandbox's trigger whose function sends the request."""
     accepted: frozenset[str] = frozenset()
     """The behaviors of chaos and the rules of the adviser that comments in the user's code accept."""
     retries_off: bool = False
@@ -35,6 +33,8 @@ class Sender(NamedTuple):
     """Whether the call has used a socket, another database or a file lock before this request."""
     variables: tuple[str, ...] = ()
     """`NAME=value` for each environment variable that TRINAMO_TABLE_VARIABLES names."""
+    trigger: str = ""
+    """The name of the sandbox's trigger whose function sends the request."""
 
     # While chaos repeats a call:
     run: int = 0
