@@ -74,6 +74,8 @@ ROUTES = {
     "POST split": Entry(OWN, "split", {"table": "ledgers", "key": KEY}),
     "POST triggers/bisect": Entry(OWN, "triggers/bisect", {"trigger": "none"}, status=400),
     "POST triggers/skip": Entry(OWN, "triggers/skip", {"trigger": "none", "record": "1"}, status=400),
+    "GET triggers/discarded": Entry(OWN, "triggers/discarded?trigger=t"),
+    "POST triggers/replay": Entry(OWN, "triggers/replay", {"trigger": "t"}),
     "POST snapshot": Entry(OWN, "snapshot", {"account": OWNER}),
     "GET snapshot": Entry(OWN, "snapshot", shows=True),
     "POST restore": Entry(OWN, "restore", {"id": "SNAPSHOT"}),
@@ -112,6 +114,7 @@ ROUTES = {
     "DELETE sandboxes/{id}/triggers/{name}": Entry(WHOLE, "sandboxes/1/triggers/a", status=404),
     "POST sandboxes/{id}/triggers/{name}/next": Entry(WHOLE, "sandboxes/1/triggers/a/next", status=404),
     "POST sandboxes/{id}/catch-up": Entry(WHOLE, "sandboxes/1/catch-up", status=404),
+    "POST sandboxes/{id}/expire": Entry(WHOLE, "sandboxes/1/expire", status=404),
     "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
     "POST chaos/effects": Entry(WHOLE, "chaos/effects", status=400),
     "POST chaos/mocks": Entry(WHOLE, "chaos/mocks", status=400),
@@ -194,7 +197,7 @@ class Server:
             TableName="ledgers", Item=found | {"n": {"N": "2"}}
         )  # the adviser finds a lost update
         await db.advance(1)
-        db.cluster.triggers.add("ledgers", handler, mapping_of())
+        db.cluster.triggers.add("ledgers", handler, mapping_of(), name="t")
         await perform("POST", "faults", {"verb": "throttle", "table": f"{ARN}ledgers", "operation": "Query"})
         await perform("POST", "credentials", {"policy": EVERYTHING, "principal": "auditor"})
         self.log.show()
