@@ -229,6 +229,19 @@ def _large(result: Any) -> str:
     return _table(("Measure", "Result"), rows)
 
 
+def _triggers(result: Any) -> str:
+    rows = [
+        (
+            each["handler"],
+            f"{each['records'] / each['small_s']:,.0f}",
+            f"{10 * each['records'] / each['large_s']:,.0f}",
+        )
+        for each in result
+    ]
+    records = result[0]["records"]
+    return _table(("Handler", f"{records:,} records", f"{10 * records:,} records"), rows)
+
+
 def _backfill(result: Any) -> str:
     names = {"boto3": "boto3 loop with 16 threads", "trinamo": "`Table.backfill`"}
     rows = [
@@ -282,5 +295,6 @@ BENCHMARKS: Final = {
     ),
     "large": Benchmark("large --warm --seconds 1 --rounds 3", _large),
     "backfill": Benchmark("backfill", _backfill),
+    "triggers": Benchmark("triggers --rounds 3", _triggers),
 }
 """By the name in the page's marker. The most important ones are first."""
