@@ -2,6 +2,7 @@
 
 import os
 import tempfile
+import weakref
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -105,13 +106,11 @@ class TemporaryFolder:
     def __init__(self) -> None:
         self._files: dict[str, IO[bytes]] = {}
         self._lock = Lock()  # readers share the position of a file
+        # With `__del__`, the garbage collector might finalize a file first, which warns.
+        weakref.finalize(self, _close_all, self._files)
 
     def __repr__(self) -> str:
         return f"<TemporaryFolder {list(self._files)}>"
-
-    def __del__(self) -> None:
-        for file in self._files.values():
-            file.close()
 
     def sizes(self) -> dict[str, int]:
         with self._lock:
@@ -141,6 +140,11 @@ class TemporaryFolder:
 
     def clean(self) -> None:
         """The operating system does that."""
+
+
+def _close_all(files: dict[str, IO[bytes]]) -> None:
+    for file in files.values():
+        file.close()
 
 
 def _write(file: IO[bytes], parts: Iterable[bytes], directory: Path | None) -> None:
