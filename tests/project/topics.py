@@ -16,6 +16,7 @@ USES_A_HELPER = re.compile(r"\b(transact|retry_conflicts|attempts)[(`]|\berrors\
 ABOUT_HELPERS = (
     "`db` is a boto3 resource, and `errors` is `db.meta.client.exceptions`. To get `transact`, `retry_conflicts` and `attempts`, save the output of"
     ' `trinamo explain transact.py` as transact.py. In JavaScript, import them from "trinamo/transact".'
+    " There, `transact` takes a document client of `@aws-sdk/lib-dynamodb`, and throws `Rejected` in place of a false result."
 )
 CODE = re.compile(r"(^```.*?^```$)", re.DOTALL | re.MULTILINE)
 LINK = re.compile(r"\[(?P<text>[^\[\]]+)\]\((?P<page>[^)#]*)#?(?P<anchor>[^)]*)\)")
