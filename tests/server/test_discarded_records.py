@@ -101,3 +101,33 @@ async def test_discarded_records_outlast_a_restart_until_they_are_replayed(tmp_p
             assert discarded_ids(trigger) == left
             before = trigger.discarded
     assert recorder.taken == ["a", "a", "b"]
+
+
+async def test_each_record_of_a_failing_batch_begins_with_short_pauses(autojump_clock):
+    async with blocked(*(f"bad{number}" for number in range(10)), retries=3, bisect_on_error=True) as it:
+        await it.trigger.caught_up(timeout=10, allow_discards=True)
+        assert len(discarded_ids(it.trigger)) == 10
+
+
+async def test_a_record_that_fails_in_a_replay_gets_its_new_error(autojump_clock):
+    errors = iter(["old", "new of a", "new of b"])
+
+    def fail(_):
+        raise ValueError(next(errors))
+
+    async with blocked("a", "b", recorder=Recorder(fail), retries=0) as it:
+        await it.post("replay")
+        assert [(ids(each.records), each.error) for each in it.trigger.discarded] == [
+            (["a"], "ValueError: new of a"),
+            (["b"], "ValueError: new of b"),
+        ]
+
+
+async def test_failures_that_the_mapping_ignores_get_one_warning(autojump_clock):
+    async def reporting(event):
+        return {"batchItemFailures": [{"itemIdentifier": event["Records"][0]["dynamodb"]["SequenceNumber"]}]}
+
+    with capture_logs() as logs:
+        async with blocked("a", "b", recorder=reporting, batch_size=1) as it:
+            assert it.trigger.statistics.records == 2
+    assert len([each for each in logs if "ReportBatchItemFailures" in each["event"]]) == 1

@@ -164,6 +164,8 @@ def replay(trigger: str, account: str | None, url: str, token: str | None) -> No
     if left:
         reason = answer["error"] or "the trigger was stopped or reset"
         raise click.ClickException(
-            printable(f"replayed {replayed:,} of {replayed + left:,} records: {reason}")
+            printable(
+                f"replayed {replayed:,} of {replayed + left:,} records, and `trinamo triggers` lists the rest: {reason}"
+            )
         )
     click.echo(f"Replayed {replayed:,} {'record' if replayed == 1 else 'records'}.")

@@ -113,12 +113,7 @@ class Discards:
     def add(self, discarded: DiscardedRecords) -> None:
         """Keep records, and drop the oldest beyond the bounds."""
         for record in discarded.records:
-            kept = Kept(record, discarded.note, discarded.error, self._next_number)
-            text = kept.as_json()
-            self._insert(kept := attrs.evolve(kept, size=len(text)))
-            if self._checkpoints.is_stored:
-                for part, key in enumerate(kept.part_keys()):
-                    self._changes[key] = text[part * _PART_SIZE : (part + 1) * _PART_SIZE]
+            self._insert(self._written(Kept(record, discarded.note, discarded.error, self._next_number)))
         dropped = []
         while len(self._kept) > RECORDS_MAX or self._size > SIZE_MAX:
             self.remove(oldest := next(iter(self._kept.values())))
@@ -129,6 +124,26 @@ class Discards:
                 trigger=self._trigger,
                 keys=keys_text(dropped),
             )
+
+    def set_error(self, kept: Kept, error: str) -> None:
+        """Replace a record's error. It keeps its place."""
+        if kept in self:
+            self._unwrite(kept)
+            changed = self._kept[kept.record["eventID"]] = self._written(attrs.evolve(kept, error=error))
+            self._size += changed.size - kept.size
+
+    def _written(self, kept: Kept) -> Kept:
+        """Return the record with its size, and let the next `save` store it."""
+        text = kept.as_json()
+        kept = attrs.evolve(kept, size=len(text))
+        if self._checkpoints.is_stored:
+            for part, key in enumerate(kept.part_keys()):
+                self._changes[key] = text[part * _PART_SIZE : (part + 1) * _PART_SIZE]
+        return kept
+
+    def _unwrite(self, kept: Kept) -> None:
+        if self._checkpoints.is_stored:
+            self._changes |= dict.fromkeys(kept.part_keys())
 
     def _insert(self, kept: Kept) -> None:
         if (earlier := self._kept.get(kept.record["eventID"])) is not None:  # delivered again after a crash
@@ -141,8 +156,7 @@ class Discards:
         if kept in self:
             del self._kept[kept.record["eventID"]]
             self._size -= kept.size
-            if self._checkpoints.is_stored:
-                self._changes |= dict.fromkeys(kept.part_keys())
+            self._unwrite(kept)
 
     def clear(self) -> None:
         """Forget all records, because a reset has removed all tables."""

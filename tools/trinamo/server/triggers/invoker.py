@@ -14,7 +14,13 @@ from trinamo.base.text import printable
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.triggers.blockages import Batch, Blockages, Failure
 from trinamo.server.triggers.discards import DiscardedRecords, Discards, Kept, keys_text
-from trinamo.server.triggers.functions import Function, FunctionFailed, NotInvoked, NotLoaded
+from trinamo.server.triggers.functions import (
+    Function,
+    FunctionFailed,
+    NotInvoked,
+    NotLoaded,
+    reports_failures,
+)
 from trinamo.server.triggers.shard_reader import FAILURES_BEFORE_WARNING, WAIT_S, Pause, TriggerContext
 from trinamo.triggers import (
     Delivery,
@@ -81,6 +87,7 @@ class Invoker:
         """The shards whose present records have failed for any reason, with the number of those calls."""
         self.blockages = Blockages(trigger)
         self._on_stuck = on_stuck
+        self._has_warned_of_reply = False
         self._not_invoked: dict[str, int] = {}  # by shard: the calls in a row that did not reach the function
         self.last_error: str | None = None
         """Why the function failed the last time."""
@@ -127,7 +134,6 @@ class Invoker:
     async def _deliver(self, batch: Batch, stream_arn: str, shard_id: str, following: str | None) -> None:
         delivery, checkpoints = batch.delivery, self._context.checkpoints
         error: FunctionFailed | None = None
-        pause_s = RETRY_MIN_S
         while not delivery.over:
             unfinished = len(delivery.unfinished)
             discarded, is_forwarded = delivery.discard_expired(self._context.wall()), False
@@ -144,8 +150,7 @@ class Invoker:
                 if discarded is not None:
                     is_forwarded = await self._discard(discarded, stream_arn, shard_id, error)
                 elif error is not None and not batch.is_narrowing:
-                    await batch.pause.wait(pause_s * (0.5 + self._context.random.random()))
-                pause_s = RETRY_MIN_S if error is None else min(2 * pause_s, RETRY_MAX_S)
+                    await batch.pause.wait(_pause_s(calls) * (0.5 + self._context.random.random()))
             self.finished_records += unfinished - len(delivery.unfinished)
             if delivery.done is not None:
                 is_shared = delivery.done == (delivery.pending or following)
@@ -190,6 +195,12 @@ class Invoker:
             if self._mapping.report_failures:
                 first_failed = read_reply(reply, numbers)
                 error = None if first_failed is None else FunctionFailed(_REPORTED)
+            elif reports_failures(reply) and not self._has_warned_of_reply:
+                self._has_warned_of_reply = True
+                _log.warning(
+                    "trigger ignores batchItemFailures, as Lambda does without ReportBatchItemFailures",
+                    trigger=self._trigger,
+                )
         if error is None:
             self.statistics.records += len(records)
             delivery.succeeded()
@@ -224,6 +235,9 @@ class Invoker:
                 raise FunctionFailed(_REPORTED)
         except FunctionFailed as failure:
             self._record_failure(failure, 1, warns=False)
+            if not isinstance(failure, NotInvoked):
+                self.discards.set_error(kept, str(failure))
+                await self._until_stored(self.discards.save)
             raise
         self.statistics.records += 1
         self.finished_records += 1
@@ -309,3 +323,9 @@ class Invoker:
     def _request_id(self) -> str:
         digits = self._context.random.randbytes(16).hex()
         return "-".join([digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]])
+
+
+def _pause_s(failed_calls: int) -> float:
+    """The pause doubles with each call that fails with the same records."""
+    doublings = min(max(failed_calls - 1, 0), 16)
+    return min(RETRY_MIN_S * (1 << doublings), RETRY_MAX_S)
