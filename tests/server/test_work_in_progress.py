@@ -193,7 +193,7 @@ async def test_an_advance_waits_for_the_records_behind_a_batch_with_few_retries(
         await trio.sleep(0.02)
         await user.write(good="1")
         await user.cluster.wall_clock.advance(2 * DAY_S)
-        await trigger.caught_up()
+        await trigger.caught_up(allow_discards=True)
         assert (trigger.statistics.records, trigger.statistics.discarded) == (1, 1)
 
 
@@ -202,5 +202,5 @@ async def test_an_advance_ages_the_record_of_a_handler_that_has_failed_once(auto
         trigger = await copying(user, record_age=60, retries=2)
         await user.write(bad="1")
         await user.cluster.wall_clock.advance(120)
-        await trigger.caught_up()
+        await trigger.caught_up(allow_discards=True)
         assert trigger.discarded[0].note["requestContext"]["condition"] == "RecordAgeExceeded"

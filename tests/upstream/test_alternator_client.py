@@ -72,7 +72,7 @@ async def test_none_is_left_out_of_index_keys_after_one_description(autojump_clo
 async def test_a_batch_may_repeat_an_item_or_a_key_but_not_the_key_of_another_item(autojump_clock):
     async with staged() as (_, stage):
         orders = await stage.orders()
-        with pytest.raises(ValidationError, match="same key"):
+        with pytest.raises(ValidationError, match="the items 0 and 1 have the same at and user"):
             await orders.batch_put([KEY | {"v": 1}, KEY | {"v": 2}])
         await orders.batch_put([KEY | {"v": 2}, KEY | {"v": 2}])
         assert await orders.scan().all() == [KEY | {"v": 2}]
