@@ -192,4 +192,4 @@ def allow_instance_metadata(monkeypatch: Any) -> None:
     """Let botocore ask the instance's endpoint, as `dynamodb_real_credentials` does. That endpoint must be a mock."""
     assert os.environ["AWS_EC2_METADATA_SERVICE_ENDPOINT"].startswith("http://127.0.0.1:")
     monkeypatch.delenv("AWS_EC2_METADATA_DISABLED")
-    monkeypatch.setattr("trinamo.testing.routing.credentials.are_hidden", lambda: False)
+    monkeypatch.setattr("trinamo.testing.routing.credentials._copies", [])
