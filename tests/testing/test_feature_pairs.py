@@ -62,13 +62,13 @@ def poisoned(dynamodb_module):
     dynamodb_module.load(table("mail", StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}))
     trigger = dynamodb_module.trigger("mail", lambda event: 1 / 0, retries=0)
     dynamodb_module.request("PutItem", {"TableName": "mail", "Item": {"id": {"S": "a"}}})
-    trigger.caught_up()
+    trigger.caught_up(allow_discards=True)
     return trigger
 
 @pytest.mark.parametrize("turn", range(3))
 def test_with_the_counts_of_the_fixture(poisoned, dynamodb_cluster, turn):
     dynamodb_cluster.request("PutItem", {"TableName": "mail", "Item": {"id": {"S": "b"}}})
-    poisoned.caught_up()
+    poisoned.caught_up(allow_discards=True)
     assert len(poisoned.discarded) == poisoned.statistics.calls == 2
 """
 

@@ -110,6 +110,9 @@ def test_an_exit_in_the_second_pass_does_not_hide_a_failure_or_its_findings(bank
 
 @pytest.mark.parametrize("workers", ["-n0", pytest.param("-n1", marks=pytest.mark.soak)])
 def test_coverage_warnings_and_junit_are_those_of_the_ordinary_run(bank, plugins, workers):
+    (bank / ".coveragerc").write_text(
+        "[run]\ndisable_warnings = no-sysmon-context\n"
+    )  # no test reads contexts
     # With a trigger or in realistic mode, chaos reruns the whole test, which then takes its error path.
     flags = "--cov=bank", "--cov-context=test", "--cov-report=json", "-o", "dynamodb_mode=realistic", workers
     reports = run(bank, "--dynamodb-chaos-only=swallowed_error", "-k", "TestReports", *flags)
