@@ -80,3 +80,19 @@ async def test_a_function_that_hangs_does_not_stop_its_table_for_good(autojump_c
     async with with_small_stream(hanging, nodes=1) as (cluster, _):
         with trio.fail_after(60):
             assert "ThrottlingException" in await load(cluster, KEYS)
+
+
+async def test_the_child_of_a_split_is_held_as_long_as_its_parent_is_worked_on(autojump_clock, monkeypatch):
+    monkeypatch.setattr("trinamo.server.triggers.backlogs.TIMEOUT_S", 3)
+    recorder = Recorder()
+
+    async def slow(event):
+        await trio.sleep(1)
+        await recorder(event)
+
+    async with with_small_stream(slow, nodes=1) as (cluster, trigger):
+        await load(cluster, KEYS[:28])
+        await cluster._control_request("POST", "split", {"table": "orders"})
+        await load(cluster, KEYS[28:])
+        await trigger.caught_up()
+        assert (sorted(recorder.taken), trigger.show()["gaps"]) == (KEYS, 0)

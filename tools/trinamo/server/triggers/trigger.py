@@ -524,24 +524,23 @@ class Trigger:
             is_ending = status == "DISABLED" and self._context.remote is None
             if not waits and not is_ending:
                 self._record_idle(generation)
-            if self._backlogs is not None:
-                await self._backlogs.renew(await self._unprocessed(shards))
+            await self._hold_backlogs(shards)
             await self._wait()
         return self._end_of_missing(stream)
 
-    async def _unprocessed(self, shards: list[dict[str, Any]]) -> dict[str, str]:
-        """Return the first sequence number that each shard with a backlog needs, unless a failing batch blocks the shard."""
-        invoker, found = self._invoker, {}
-        is_blocked = any(map(invoker.keeps_failing, invoker.failed_calls))
+    async def _hold_backlogs(self, shards: list[dict[str, Any]]) -> None:
+        """Keep the records that it has yet to process, unless a failing batch blocks their shard."""
+        if self._backlogs is None:
+            return
+        invoker, unprocessed, waiting = self._invoker, {}, {}
         for shard in shards:
             id_, start = shard["ShardId"], shard["SequenceNumberRange"]["StartingSequenceNumber"]
-            if (reader := self._readers.get(id_)) is None:  # it waits for its parent, or was finished earlier
-                if not is_blocked and await self._read_checkpoint(id_) != FINISHED:
-                    found[id_] = start
+            if (reader := self._readers.get(id_)) is None:
+                waiting[id_] = shard.get("ParentShardId", ""), start
             elif reader.has_backlog and not reader.finished and not invoker.keeps_failing(id_):
                 batch = invoker.blockages.batches.get(id_)
-                found[id_] = (batch and batch.delivery.pending) or reader.position or start
-        return found
+                unprocessed[id_] = (batch and batch.delivery.pending) or reader.position or start
+        await self._backlogs.renew(unprocessed, waiting)
 
     async def _describe(self, stream: _Stream) -> tuple[str, list[dict[str, Any]]]:
         """Update what is known of the present stream, and return its status and shards."""
