@@ -9,7 +9,6 @@
 
 from collections import deque
 from collections.abc import Mapping
-from functools import partial
 from typing import Final, Protocol
 
 import attrs
@@ -123,13 +122,10 @@ class RunningTriggers:
             await nursery.start(self._keep_processes)
         assert self._processes is not None
         if (handler, region) not in self._local:
-            on_output = partial(self._keep_output, handler.name)
+            on_output = self._output.extend
             function = self._handlers.function(handler, self._sandbox.id, region, self._processes, on_output)
             self._local[handler, region] = function
         return self._local[handler, region]
-
-    def _keep_output(self, name: str, text: str) -> None:
-        self._output += (printable(f"{name} | {line.expandtabs(4)}") for line in text.rstrip().split("\n"))
 
     async def _keep_processes(self, *, task_status: trio.TaskStatus[None]) -> None:
         async with trio.open_nursery() as self._processes:

@@ -1,7 +1,7 @@
 """What the local handlers of a cluster know about it: its URL, and their account and Region."""
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -48,22 +48,22 @@ class LocalHandlers:
         account: str | None,
         region: str | None,
         nursery: trio.Nursery,
-        on_output: Callable[[str], None] | None = None,
+        on_output: Callable[[Sequence[str]], None] | None = None,
     ) -> Function:
         """Return the function that calls a handler in its own process, which ends with the nursery.
 
-        `on_output` gets a copy of what the handler prints.
+        `on_output` gets a copy of the lines that the handler prints.
         """
         from trinamo.server.triggers.handler_process import HandlerProcess, write_to_stderr
 
         account, region = account or self.account, region or self.region
         environment = partial(self._environment, handler, account, region)
 
-        def write(name: str, text: str) -> None:
+        def write(lines: Sequence[str]) -> None:
             if not self.is_muted:
-                write_to_stderr(name, text)
+                write_to_stderr(lines)
                 if on_output is not None:
-                    on_output(text)
+                    on_output(lines)
 
         arn = handler.arn(account, region)
         return HandlerProcess(handler, arn, environment, self.clock, nursery, write).invoke
