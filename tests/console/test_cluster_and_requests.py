@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from cli.test_blocked_triggers import TEMPLATE
 from console.browser import Browser
 from console.calls import PROGRAM, make_table, put
 from dynamodb.support.server import Server, serving
@@ -14,26 +15,7 @@ pytestmark = pytest.mark.slow
 TABLE = "orders"
 HAS_FOCUS = "return document.activeElement.textContent.startsWith(arguments[0])"
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
-RETRIES_NOTHING = """
-Transform: AWS::Serverless-2016-10-31
-Resources:
-  Orders:
-    Type: AWS::DynamoDB::Table
-    Properties:
-      TableName: orders
-      BillingMode: PAY_PER_REQUEST
-      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
-      KeySchema: [{AttributeName: id, KeyType: HASH}]
-      StreamSpecification: {StreamViewType: NEW_IMAGE}
-  Mail:
-    Type: AWS::Serverless::Function
-    Properties:
-      Handler: failing.handler
-      Events:
-        Changes:
-          Type: DynamoDB
-          Properties: {Stream: !GetAtt Orders.StreamArn, StartingPosition: TRIM_HORIZON, MaximumRetryAttempts: 0}
-"""
+RETRIES_NOTHING = TEMPLATE.replace("BatchSize: 3", "MaximumRetryAttempts: 0")
 
 
 @pytest.fixture(autouse=True)
@@ -197,16 +179,14 @@ def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser
 
 
 def test_a_discarded_record_has_its_key_error_and_images(browser: Browser, tmp_path) -> None:
-    (tmp_path / "failing.py").write_text(
-        "def handler(event, context):\n    raise OSError('<b>no mail</b>')\n"
-    )
+    (tmp_path / "totals.py").write_text("def handler(event, context):\n    raise OSError('<b>no mail</b>')\n")
     (tmp_path / "template.yaml").write_text(RETRIES_NOTHING)
     with serving(
-        "--init", f"{tmp_path}/template.yaml", "--function", "Mail", "--region", "us-east-1"
+        "--init", f"{tmp_path}/template.yaml", "--function", "Totals", "--region", "us-east-1"
     ) as server:
         browser.open(f"{server.url}/#/streams/{TABLE}")
         put(browser, TABLE, "o1", status={"S": "<i>open</i>"})
-        browser.wait_for("orders-Mail has discarded 1 record.")
+        browser.wait_for("orders-Totals has discarded 1 record.")
         browser.script("document.querySelector('.discarded summary').click()")
         browser.wait_until("return document.querySelector('.discarded .images')")
         shown = browser.script("return document.querySelector('.discarded').innerText")
