@@ -9,11 +9,14 @@ import pytest
 import trio
 
 from cluster.clusters import running, until
-from supervisor.splits import create, fill, record
+from supervisor.splits import HeldRequests, create, fill, record
+from trinamo.cluster.view import CatalogView
 from trinamo.model.streams import kinesis_destinations
+from trinamo.partition.messages.feed import ReadCursors
 from trinamo.world import Timeline
 
 pytestmark = pytest.mark.slow
+DESTINATION = {"TableName": "tab", "StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/changes"}
 
 
 class Sink:
@@ -36,8 +39,7 @@ async def delivered_by(cluster):
             child.context = attrs.evolve(child.context, sink=sink)
     await create(cluster)
     request = {
-        "TableName": "tab",
-        "StreamArn": "arn:aws:kinesis:us-east-1:000000000000:stream/changes",
+        **DESTINATION,
         "EnableKinesisStreamingConfiguration": {"ApproximateCreationDateTimePrecision": "MICROSECOND"},
     }
     await cluster.ask("EnableKinesisStreamingDestination", request)
@@ -95,3 +97,37 @@ async def test_the_times_of_an_item_never_go_back(autojump_clock, monkeypatch, t
     assert start <= times[0] <= times[-1] <= now
     if tick_us == 1000:
         assert len(set(times)) == 100
+
+
+async def write_in_milliseconds(cluster):
+    precision = {"ApproximateCreationDateTimePrecision": "MILLISECOND"}
+    request = DESTINATION | {"UpdateKinesisStreamingConfiguration": precision}
+    await cluster.ask("UpdateKinesisStreamingDestination", request)
+    await fill(cluster, list("abcdefghij"))
+    await trio.sleep(0.2)
+
+
+async def test_a_worker_that_was_waiting_uses_the_new_precision(autojump_clock, monkeypatch):
+    async with running() as cluster:
+        held = HeldRequests(monkeypatch, ReadCursors)
+        records = await delivered_by(cluster)
+        await until(cluster, lambda: held.seen)
+        await write_in_milliseconds(cluster)
+        held.release()
+        await until(cluster, lambda: len(records) == 10)
+    assert {each["dynamodb"]["ApproximateCreationDateTimePrecision"] for each in records} == {"MILLISECOND"}
+
+
+async def test_a_node_with_an_old_catalog_waits_for_the_new_precision(autojump_clock, monkeypatch):
+    async with running(partitions=3, spread_leaders=True) as cluster:
+        records = await delivered_by(cluster)
+        stale, apply = cluster.nodes[2], CatalogView.apply
+        await trio.sleep(1)
+        with monkeypatch.context() as patch:
+            patch.setattr(
+                CatalogView, "apply", lambda view, change: view is stale.view or apply(view, change)
+            )
+            patch.setattr(stale.catalog, "refresh", trio.lowlevel.checkpoint)
+            await write_in_milliseconds(cluster)
+        await until(cluster, lambda: len(records) == 10)
+    assert {each["dynamodb"]["ApproximateCreationDateTimePrecision"] for each in records} == {"MILLISECOND"}
