@@ -1,5 +1,6 @@
 """A backfill changes each item once, and loses no write that comes between its read and its update."""
 
+import contextlib
 import copy
 import dataclasses
 import itertools
@@ -127,7 +128,7 @@ async def test_a_write_to_what_is_read_from_a_copy_is_kept(autojump_clock, table
         return Set("total", sum(new[name] for name in new if name != "id"))
 
     await overtaken(table, updating(table, Set("price", 7))).backfill(
-        add_total, filter=Attr("total").missing()
+        add_total, filter=Attr("total").missing(), attributes=["price", "fee"]
     )
     assert (await table.get({"id": "i0"}))["total"] == 12
 
@@ -181,28 +182,116 @@ async def test_all_attributes_that_a_function_lists_are_guarded(autojump_clock, 
         return Set("unit", sum(each[0] for each in lists)), Remove("gone")
 
     write = updating(table, Set(Attr.named("attribute 0.x"), [1000]))
-    await overtaken(table, write).backfill(add_up, filter=PENDING)
+    names = [*(f"attribute {n}.x" for n in range(width)), "price", "gone"]
+    await overtaken(table, write).backfill(add_up, filter=PENDING, attributes=names)
     item = await table.get({"id": "i0"})
     assert (item["unit"], "gone" in item) == (1000 + sum(range(width)), False)
 
 
-@pytest.mark.parametrize("added", ["discount", "note"])
-async def test_an_attribute_that_a_listing_function_has_missed_is_reported_if_it_matters(
-    autojump_clock, table, added
-):
+def discounted(item):
+    return Set("unit", dict(item).get("discount", 0))
+
+
+@pytest.mark.parametrize("guard", [{"attributes": ["price", "discount", "v"]}, {"version": "v"}], ids=repr)
+async def test_a_listing_function_sees_an_attribute_that_is_added(autojump_clock, cluster, table, guard):
+    await fill(table, 1, v=1)
+    busy = overtaken(table, updating(table, Set("discount", 3), Add("v", int("version" in guard))))
+    await busy.backfill(discounted, filter=PENDING, **guard)
+    item = await table.get({"id": "i0"})
+    assert (item["unit"], item["v"]) == (3, 3 if "version" in guard else 1)
+
+
+def listing_quietly(item):
+    with contextlib.suppress(Exception):
+        len(item)
+    return Set("unit", 1)
+
+
+@pytest.mark.parametrize(
+    ("function", "guard", "message"),
+    [
+        (discounted, {}, r"lists or copies .* with attributes=\[\.\.\.\], or .* with version="),
+        (listing_quietly, {}, "lists or copies"),
+        (lambda item: Set("unit", len(copy.copy(item))), {}, "lists or copies"),
+        (lambda item: Set("unit", item), {}, "lists or copies"),
+        (discounted, {"attributes": ["discount"]}, "an item also has fee, price: name all"),
+    ],
+)
+async def test_a_function_may_list_only_named_attributes(autojump_clock, table, function, guard, message):
+    await fill(table, 3, fee=1)
+    before = await table.scan().all()
+    with pytest.raises(ValueError, match=f"{message}.*Nothing was written$"):
+        await table.backfill(function, filter=PENDING, **guard)
+    assert await table.scan().all() == before
+
+
+async def test_a_misspelled_version_changes_no_item(autojump_clock, table):
+    await fill(table, 2, version=1)
+    with pytest.raises(BackfillIncomplete, match=r"0 of 2 items changed(.|\n)*no number in verison"):
+        await table.backfill(discounted, filter=PENDING, version="verison")
+
+
+async def test_a_function_may_print_its_item(autojump_clock, table, capsys):
     await fill(table, 1)
-    run = overtaken(table, updating(table, Set(added, 1))).backfill(
-        lambda item: Set("unit", dict(item).get("discount", 0)), filter=PENDING
-    )
-    if added == "note":
-        assert (await run).changed == 1
-    else:
-        with pytest.raises(
-            BackfillIncomplete, match="changed without regard to a new value of discount"
-        ) as raised:
-            await run
-        assert str(raised.value).startswith("1 of 1 items changed, 1 of them to check (")
-        assert (raised.value.result.failed, raised.value.result.doubtful) == (0, 1)
+    await table.backfill(lambda item: print(item) or to_cents(item), filter=PENDING)
+    assert capsys.readouterr().out == "{'id': 'i0', 'price': 1}\n"
+
+
+@pytest.mark.parametrize(
+    ("changes", "pending", "write", "result"),
+    [
+        (
+            "SET quantity = if_not_exists(quantity, price) REMOVE price",
+            "attribute_exists(price)",
+            Raw("SET quantity = if_not_exists(quantity, price) + :n", values={":n": 1}),
+            {"quantity": 2, "totals": {"hits": 0}},
+        ),
+        (
+            Set("totals.likes", 0),
+            Attr("totals.likes").missing(),
+            Add("totals.hits", 1),
+            {"totals": {"hits": 1, "likes": 0}},
+        ),
+        (
+            [Add("price", 10), Set("unit", "a")],
+            (Attr("unit") != "a") & (Attr("price") > 0),
+            Add("price", 1),
+            {"price": 12},
+        ),
+        (Set("cost", Attr("price")), Attr("cost") != Attr("price"), Add("price", 1), {"cost": 2}),
+    ],
+)
+async def test_fixed_changes_take_one_update_of_a_busy_item(
+    autojump_clock, table, changes, pending, write, result
+):
+    await fill(table, 1, totals={"hits": 0})
+    busy = overtaken(table, updating(table, write), times=100)
+    assert (await busy.backfill(changes, filter=pending)).changed == busy.client._transport.updates == 1
+    assert result.items() <= (await table.get({"id": "i0"})).items()
+
+
+async def test_fixed_changes_are_not_applied_to_a_value_that_would_stay_pending(autojump_clock, table):
+    """At -50, the update would leave 50, and a second run would add again."""
+    await fill(table, 1)
+    with pytest.raises(BackfillIncomplete, match="a second run"):
+        await overtaken(table, updating(table, Set("price", -50))).backfill(
+            Add("price", 100), filter=Attr("price") < 100
+        )
+    assert await prices(table) == {"i0": -50}
+
+
+async def test_fixed_changes_skip_an_item_that_has_left_the_filter(autojump_clock, table):
+    await fill(table, 1)
+    busy = overtaken(table, updating(table, Set("unit", "yen")))
+    assert (await busy.backfill([Add("price", 1), Set("unit", "cent")], filter=PENDING)).changed == 0
+    assert await table.scan().all() == [{"id": "i0", "price": 1, "unit": "yen"}]
+
+
+async def test_fixed_changes_apply_once_although_responses_are_lost(autojump_clock, cluster, table):
+    await fill(table, 4)
+    cluster.faults.lost_answer(operation="UpdateItem", count=3)
+    assert (await table.backfill([Add("price", 10), Set("unit", "cent")], filter=PENDING)).changed == 4
+    assert await prices(table) == {f"i{n}": n + 11 for n in range(4)}
 
 
 async def test_a_function_can_change_a_list_in_place(autojump_clock, table):
@@ -223,21 +312,22 @@ async def test_a_function_can_change_a_list_in_place(autojump_clock, table):
         lambda item: operator.delitem(item, "price"),
         lambda item: setattr(item, "price", 100),
         lambda item: item.update(price=100),
-        lambda item: item.pop("price"),
+        lambda item: item.pop("price") and None,
         lambda item: operator.setitem(item["sizes"], "a", 100),
         lambda item: item["sizes"]["all"].append(2),
     ],
 )
-async def test_a_function_that_only_changes_its_argument_is_refused(autojump_clock, table, change):
+@pytest.mark.parametrize("returned", [None, [Set("unit", "cent"), Set("sizes.b", 2)]])
+async def test_a_change_in_place_that_is_not_returned_is_refused(autojump_clock, table, change, returned):
     await fill(table, 2, sizes={"a": 1, "all": [1]})
     with pytest.raises(ValueError, match=r"changes its argument.*return changes.*Nothing was written$"):
-        await table.backfill(change)
+        await table.backfill(lambda item: change(item) or returned, filter=PENDING)
 
 
 async def test_an_item_has_no_fields(autojump_clock, table):
     await fill(table, 1)
     [failure] = (await table.backfill(lambda item: item.price, dry_run=True)).failures
-    assert failure.error == "AttributeError: an item is a read-only mapping, and has no .price"
+    assert failure.error == "AttributeError: an item is a mapping, and has no .price"
 
 
 async def unawaited(item): ...
@@ -306,6 +396,38 @@ async def test_the_items_that_cannot_be_changed_are_listed_by_a_dry_run_too(auto
         )
         assert errors["lacking"] == "KeyError: 'group'"
         assert errors["number"] == "the index by-group needs a value of type S in gpk, not N"
+
+
+@pytest.fixture
+async def keyed(db):
+    table = db.table("keyed")
+    await table.create({"id": "S"}, indexes=[Index("pairs", {"gpk": "S", "gsk": "S"})])
+    return table
+
+
+async def test_a_dry_run_checks_the_sizes_of_index_keys(autojump_clock, keyed):
+    sizes = {"fits": (1024, 512), "partition": (1025, 1), "sort": (1, 513)}
+    await keyed.batch_put({"id": name} for name in sizes)
+
+    def add_keys(item):
+        return [Set(name, "é" * size) for name, size in zip(("gpk", "gsk"), sizes[item["id"]], strict=True)]
+
+    dry = await keyed.backfill(add_keys, filter=Attr("gpk").missing(), dry_run=True)
+    assert {each.key["id"]: each.error for each in dry.failures} == {
+        "partition": "the partition key of the index pairs would have 2,050 bytes, and the limit is 2,048",
+        "sort": "the sort key of the index pairs would have 1,026 bytes, and the limit is 1,024",
+    }
+    with pytest.raises(BackfillIncomplete, match="1 of 3 items changed, 2 failed"):
+        await keyed.backfill(add_keys, filter=Attr("gpk").missing())
+
+
+async def test_the_summary_counts_the_items_that_got_half_of_an_index_key(autojump_clock, keyed):
+    await keyed.batch_put([{"id": "a"}, {"id": "b"}, {"id": "c", "gsk": "x"}])
+    result = await keyed.backfill(Set("gpk", "g"), filter=Attr("gpk").missing())
+    assert result.summary.endswith(
+        "the index pairs leaves out 2 of the changed items, which lack its other key attribute"
+    )
+    assert (await keyed.backfill(Set("unit", 1), filter=PENDING)).not_in_index == {}
 
 
 async def test_the_list_of_failures_is_bounded(autojump_clock, table):
@@ -420,22 +542,82 @@ async def test_an_entity_s_changes_keep_its_keys_and_raise_its_version(autojump_
     assert await tasks.verify()
 
 
-async def test_a_function_that_only_changes_its_object_is_refused(autojump_clock, table):
+@pytest.mark.parametrize("returned", [None, Set("scaled", True)])
+async def test_a_change_of_an_object_that_is_not_returned_is_refused(autojump_clock, table, returned):
     tasks = tasks_of(table)
-    await tasks.create(Task("a", "ann"))
+    await table.put({"id": "TASK#a", "name": "a", "owner": "ann"})
 
     def scale(task):
         task.points *= 100
+        return returned
 
-    with pytest.raises(ValueError, match=r"changes its argument.*return changes.*Nothing was written$"):
-        await tasks.backfill(scale)
+    with pytest.raises(
+        ValueError, match=r"changes its argument's points.*return changes.*Nothing was written$"
+    ):
+        await tasks.backfill(scale, filter=Attr("scaled").missing())
 
 
-async def test_a_wide_item_is_listed_if_a_writer_ignores_its_version(autojump_clock, table):
+async def test_a_change_of_an_object_that_is_returned_is_stored(autojump_clock, table):
+    tasks = tasks_of(table, **BY_OWNER)
+    await tasks.create(Task("a", "ann"))
+
+    def promote(task):
+        task.owner = task.owner.title()
+        return Set("owner", task.owner)
+
+    await tasks.backfill(promote, filter=Attr("owner") == "ann")
+    assert await table.scan(attributes=["gpk"]).all() == [{"gpk": "OWNER#Ann"}]
+
+
+async def test_a_wide_item_follows_a_writer_that_ignores_its_version(autojump_clock, table):
     await table.put({"id": "TASK#a", "name": "a", "owner": "ann"} | {f"other {n}": n for n in range(400)})
     busy = overtaken(table, lambda: table.update({"id": "TASK#a"}, Set("owner", "bob")))
-    with pytest.raises(BackfillIncomplete, match=r"1 of 1 items changed, 1 of them to check(.|\n)*of owner"):
-        await tasks_of(busy, **BY_OWNER).backfill()
+    await tasks_of(busy, **BY_OWNER).backfill()
+    assert await table.scan(attributes=["gpk"]).all() == [{"gpk": "OWNER#bob"}]
+
+
+async def test_an_item_that_the_class_cannot_read_points_to_the_table(autojump_clock, table):
+    await table.put({"id": "TASK#a", "name": "a"})
+    with pytest.raises(BackfillIncomplete, match=r"owner.*Table\.backfill can change"):
+        await tasks_of(table).backfill(Set("owner", "ann"), filter=Attr("owner").missing())
+
+
+class Open(pydantic.BaseModel, extra="allow"):
+    id: str
+    total: int = 0
+
+
+class Migrating(pydantic.BaseModel):
+    id: str
+    total: int = 0
+    cost: int = 0
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def read_fee(cls, item):
+        return {"cost": item.get("fee", 0), **item}
+
+
+@pytest.mark.parametrize(
+    ("cls", "fee_of", "refusal"),
+    [
+        (Open, lambda obj: obj.model_extra.get("fee", 0), "attributes that Open does not declare"),
+        (Migrating, lambda obj: obj.cost, "an item also has note"),
+    ],
+)
+async def test_a_class_that_reads_undeclared_attributes_needs_their_names(
+    autojump_clock, table, cls, fee_of, refusal
+):
+    await table.put({"id": "i0", "note": "x"})
+    entity = overtaken(table, updating(table, Set("fee", 5))).entity(cls, key={"id": "{id}"})
+
+    def add_up(obj):
+        return None if obj.total else Set("total", 1 + fee_of(obj))
+
+    with pytest.raises(ValueError, match=f"{refusal}.*attributes=.*Nothing was written"):
+        await entity.backfill(add_up)
+    await entity.backfill(add_up, attributes=["note", "fee"])
+    assert (await table.get({"id": "i0"}))["total"] == 6
 
 
 async def test_a_field_that_only_a_removed_key_has_held_is_stored(autojump_clock, table):

@@ -1,4 +1,4 @@
-"""A backfill that multiplies prices is right beside a writer and a deleter, under every fault. Simpler loops are not."""
+"""A backfill that multiplies prices is right beside writers and a deleter, under every fault. Simpler loops are not."""
 
 from contextlib import suppress
 
@@ -10,23 +10,24 @@ from trinamo.client.errors import ServerError
 
 pytestmark = pytest.mark.slow
 
-DOLLARS = {"raised": 3, "deleted": 5, "quiet": 7}
+DOLLARS = {"raised": 3, "deleted": 5, "charged": 7}
 PENDING = Attr("unit").missing()
 
 
 def to_cents(item):
-    return Set("price", item["price"] * 100), Set("unit", "cent")
+    amounts = [Set(name, value * 100) for name, value in item.items() if name in ("price", "fee")]
+    return *amounts, Set("unit", "cent")
 
 
 async def backfill(items):
-    await items.backfill(to_cents, filter=PENDING, segments=2)
+    await items.backfill(to_cents, filter=PENDING, segments=2, attributes=["price", "fee", "raises"])
 
 
 def loop(condition):
     async def run(items):
         async for item in items.scan(filter=PENDING, consistent=True):
             with suppress(ConditionalCheckFailed):
-                await items.update({"id": item["id"]}, *to_cents(item), condition=condition)
+                await items.update({"id": item["id"]}, *to_cents(item), condition=condition(item))
 
     return run
 
@@ -50,11 +51,21 @@ def beside_a_service(convert):
                             t.update("items", {"id": "raised"}, *changes, condition=is_its_unit)
                         return
 
+        async def charger():
+            """Adds an attribute: a fee of two dollars, in the item's unit."""
+            async with connect(sim) as db:
+                for amount, is_its_unit in (2, PENDING), (200, ~PENDING):
+                    with suppress(ConditionalCheckFailed):
+                        return await db.table("items").update(
+                            {"id": "charged"}, Set("fee", amount), condition=is_its_unit
+                        )
+            return None
+
         async def deleter():
             async with connect(sim) as db:
                 await db.table("items").delete({"id": "deleted"})
 
-        first, writing, deleting = sim.together(converter, writer, deleter)
+        first, writing, _, deleting = sim.together(converter, writer, charger, deleter)
         [second] = sim.together(converter)  # as after a kill
         runs = first, second
         assert all(isinstance(each.error, ServerError | None) for each in runs)  # after ten in a row
@@ -63,10 +74,11 @@ def beside_a_service(convert):
         assert not (deleting.confirmed and "deleted" in items), "a deleted item is back"
         assert not writing.confirmed or items["raised"]["raises"] == 1
         for name, item in items.items():
-            assert item.keys() <= {"id", "price", "unit", "raises"}
+            assert item.keys() <= {"id", "price", "unit", "raises", "fee"}
             assert "unit" in item or not is_complete
             dollars = DOLLARS[name] + item.get("raises", 0)
             assert item["price"] == dollars * (100 if "unit" in item else 1), "a price is wrong"
+            assert item.get("fee") in (None, 200 if "unit" in item else 2), "a fee is wrong"
 
     return test
 
@@ -83,9 +95,22 @@ def test_the_backfill_passes_while_leaders_fail():
 
 
 def test_a_naive_loop_fails():
-    report = fails(beside_a_service(loop(None)), faults=["hold"])
-    assert "a deleted item is back" in report or "a price is wrong" in report
+    report = fails(beside_a_service(loop(lambda _: None)), faults=["hold"])
+    assert "a deleted item is back" in report or " is wrong" in report
 
 
 def test_a_loop_that_requires_only_a_pending_item_loses_a_write():
-    assert "a price is wrong" in fails(beside_a_service(loop(Attr("id").exists() & PENDING)), faults=["hold"])
+    report = fails(
+        beside_a_service(loop(lambda item: Attr("id").exists() & PENDING & same(item, "fee"))),
+        faults=["hold"],
+    )
+    assert "a price is wrong" in report
+
+
+def test_a_loop_that_requires_only_the_listed_attributes_misses_a_new_one():
+    report = fails(beside_a_service(loop(lambda item: PENDING & same(item, "price"))), faults=["hold"])
+    assert "a fee is wrong" in report
+
+
+def same(item, name):
+    return Attr(name) == item[name] if name in item else Attr(name).missing()

@@ -27,8 +27,9 @@ class BackfillItem:
 class Backfill:
     """The progress or the result of a backfill. It prints as a report.
 
-    Of the `scanned` items, it has `changed` some, and `failed` to change others. A changed item is `doubtful` if its update
-    has missed a concurrent write. `examples` has the first 3 changes, and `failures` the first 100 failed or doubtful items.
+    Of the `scanned` items, it has `changed` some, and `failed` to change others. `examples` has the first 3 changes, and
+    `failures` the first 100 failed items. `not_in_index` counts, for each index, the changed items that got one of its key
+    attributes, but lack another.
     `read_units` and `write_units` are the consumed capacity, with that of indexes.
     If `is_dry_run`, the changes and the write units are those that a real run would have.
     """
@@ -37,21 +38,24 @@ class Backfill:
     scanned: int = 0
     changed: int = 0
     failed: int = 0
-    doubtful: int = 0
     read_units: float = 0.0
     write_units: float = 0.0
     examples: tuple[BackfillItem, ...] = ()
     failures: tuple[BackfillItem, ...] = ()
+    not_in_index: dict[str, int] = attrs.field(factory=dict)
 
     @property
     def summary(self) -> str:
         """The numbers, in one line."""
         changed, failed = ("would change", "would fail") if self.is_dry_run else ("changed", "failed")
         failures = f", {self.failed:,} {failed}" if self.failed else ""
-        doubts = f", {self.doubtful:,} of them to check" if self.doubtful else ""
+        left_out = "".join(
+            f"; the index {index} leaves out {count:,} of the changed items, which lack its other key attribute"
+            for index, count in self.not_in_index.items()
+        )
         return (
-            f"{self.changed:,} of {self.scanned:,} items {changed}{doubts}{failures}"
-            f" ({self.read_units:,.0f} read units, {self.write_units:,.0f} write units)"
+            f"{self.changed:,} of {self.scanned:,} items {changed}{failures}"
+            f" ({self.read_units:,.0f} read units, {self.write_units:,.0f} write units){left_out}"
         )
 
     def __str__(self) -> str:
@@ -60,7 +64,7 @@ class Backfill:
 
 
 class BackfillIncomplete(ClientError):
-    """A backfill has failed or doubtful items, and has changed all others. `result` is its `Backfill`."""
+    """A backfill has failed to change some items, and has changed all others. `result` is its `Backfill`."""
 
     def __init__(self, result: Backfill) -> None:
         super().__init__(str(result))
