@@ -50,6 +50,10 @@ def test_the_items_that_cannot_be_changed_are_listed():
     )
 
 
+def test_a_filter_can_name_the_attribute_that_the_change_creates():
+    assert backfill("SET amount = qty", "--filter", "qty <> amount AND qty > 0")[0]["changed"] == 2
+
+
 def test_a_number_in_quotes_does_not_widen_the_filter():
     backfill("SET seen = true", "--filter", 'state <> "5" AND attribute_not_exists(seen)')
     assert [item["id"] for item in items() if "seen" in item] == ["a", "b"]
@@ -59,6 +63,11 @@ def test_a_number_in_quotes_does_not_widen_the_filter():
     ("arguments", "status", "message"),
     [
         (["trades", "SET a = 1"], 2, "needs a --filter that the changes make false"),
+        (["trades"], 2, "either CHANGES"),
+        (["trades", "SET a = 1", "--function", __file__], 2, "either CHANGES"),
+        (["trades", *RENAME, "--attributes", "qty"], 2, "are for --function"),
+        (["trades", "--function", "none.ts"], 2, "does not exist"),
+        (["trades", "--function", sys.executable], 2, "must end in .ts, .js or .py"),
         (
             ["trades", "ADD qty 1", "--filter", "qty > 0"],
             2,

@@ -10,7 +10,7 @@ A comment above a block makes it a step. The steps of a page run in order, in on
     <!-- starts: service -->    starts the block's program, and waits for its first line. It must run until `trinamo restore`
 
 If the next block is a `text` block without a comment, the command must print its lines too. "…" stands for any text.
-If a page links to `transact.py`, the folder has that file.
+If a page links to `transact.py`, the folder has that file. If it saves a TypeScript file, the folder has esbuild.
 """
 
 import os
@@ -24,9 +24,11 @@ from pathlib import Path
 
 import pytest
 
+from javascript.conftest import workspace  # noqa: F401 - a fixture
 from own_settings import neutral_environment
 from project.test_docs import DOCS, SECONDS_MAX, guide
 from project.test_readme import BLOCK, DEFAULT_URL, READY, read_until
+from toolchains import needs
 
 STEP = re.compile(r"(?P<kind>file|append to|prints|fails with|refused with|starts): (?P<what>.+)")
 TUTORIAL = DOCS / "start/tutorial.md"  # `test_docs.py` follows it
@@ -72,13 +74,20 @@ def programs():
         yield {"server": server, "service": service}
 
 
+def has_typescript(page):
+    return any(kind == "file" and what.endswith(".ts") for kind, what, *_ in steps_of(page))
+
+
 def pages_with_steps():
-    return [page for page in sorted(DOCS.glob("*/*.md")) if page != TUTORIAL and any(steps_of(page))]
+    pages = (page for page in sorted(DOCS.glob("*/*.md")) if page != TUTORIAL and any(steps_of(page)))
+    return [pytest.param(page, marks=[needs("node")] if has_typescript(page) else []) for page in pages]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", pages_with_steps(), ids=name_of)
-def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs, capfd):
+def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs, capfd, request):
+    if has_typescript(page):
+        (tmp_path / "node_modules").symlink_to(request.getfixturevalue("workspace") / "node_modules")
     environment = neutral_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
     if "(../recipes/transact.py)" in page.read_text(encoding="utf-8"):

@@ -30,9 +30,16 @@ def find_module(code: Code) -> NodeModule | None:
 def find_named(path: Path) -> NodeModule | None:
     """A flag may also name a file with a dot, as in `app.ts.handler`, or in `stack.audit.handler` for CDK."""
     for file in (path.parent / f"{path.stem}{each}" for each in ("", *SUFFIXES)):
-        if file.suffix in SUFFIXES and os.path.isfile(file):
-            return NodeModule(file.resolve(), path.suffix[1:], file.suffix in _TYPESCRIPT)
+        if module := module_of(file, path.suffix[1:]):
+            return module
     return find_module(Code(path.name, path.parent))
+
+
+def module_of(file: Path, export: str) -> NodeModule | None:
+    """Return None unless this is a JavaScript or TypeScript file."""
+    if file.suffix in SUFFIXES and os.path.isfile(file):
+        return NodeModule(file.resolve(), export, file.suffix in _TYPESCRIPT)
+    return None
 
 
 def node_for(flag: str, module: NodeModule) -> str:
