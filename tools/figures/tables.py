@@ -243,7 +243,13 @@ def _triggers(result: Any) -> str:
 
 
 def _backfill(result: Any) -> str:
-    names = {"boto3": "boto3 loop with 16 threads", "trinamo": "`Table.backfill`"}
+    names = {
+        "boto3": "boto3 loop with 16 threads",
+        "trinamo": "`Table.backfill`",
+        "expression": "The command, with an expression",
+        "python": "The command, with a Python function",
+        "node": "The command, with a Node.js function",
+    }
     rows = [
         (
             names[each["client"]],

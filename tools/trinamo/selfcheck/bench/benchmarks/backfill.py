@@ -3,6 +3,7 @@
 import importlib.util
 import json
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -28,7 +29,7 @@ _VARIABLES: Final = {
 
 @attrs.frozen
 class Backfilled:
-    """One run of a program, from its start to its end. The CPU time and the memory are its own."""
+    """One run of a program, from its start to its end. The memory is its own, and the CPU time includes its function's process."""
 
     client: str
     items: int
@@ -38,14 +39,15 @@ class Backfilled:
 
 
 def measure(items: int, progress: Progress) -> list[Backfilled]:
-    """The slow loop gets only the smaller table. Raises `BenchmarkFailed`."""
+    """The slow loop gets only the smaller table, and Node.js is left out if it is not installed. Raises `BenchmarkFailed`."""
     if importlib.util.find_spec("boto3") is None:
         raise BenchmarkFailed("this benchmark compares with boto3, so install it")
+    ways = ("trinamo", "expression", "python", *(["node"] if shutil.which("node") else []))
     found: list[Backfilled] = []
     with systems.trinamo() as server:
         readings.open_table(server)
         loaded = 0
-        for size, clients in (items // 10, ("boto3", "trinamo")), (items, ("trinamo",)):
+        for size, clients in (items // 10, ("boto3", *ways)), (items, ways):
             count = size - size % readings.PER_SENSOR
             large.load(server, loaded, count, CONNECTIONS, progress)
             loaded = count
