@@ -8,6 +8,7 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from cli.conftest import use_server
+from cli.test_blocked_triggers import block, blockable_project
 from dynamodb.support import clients
 from dynamodb.support.server import serving, wait_until
 
@@ -181,3 +182,23 @@ def test_without_a_directory_the_command_says_that_the_snapshot_will_end(monkeyp
         assert items() == [{"id": "a"}]
         output_of("snapshot", "--delete", "before")
         assert names() == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
+def test_a_restore_loses_neither_unprocessed_records_nor_a_backup(start, tmp_path, monkeypatch, flags):
+    monkeypatch.chdir(tmp_path)
+    with start(*blockable_project(), *flags) as server:
+        block(server)
+        assert "has unprocessed records" in error_of("snapshot", "before", status=1)
+        [id_] = output_of("snapshot")
+        output_of("backup", "create", "orders", "--name", "safety")
+        restored = run_in_process("restore", id_)
+        assert restored.status == 0
+        words = shlex.split(restored.stderr.split("`")[1])[1:]
+        assert words[:2] == ["triggers", "replay"]
+        server.kill()
+    with start(*blockable_project(), *flags):
+        kept = [json.loads(line)["record"] for line in output_of("triggers", "discarded", words[2])]
+        assert kept[-1]["dynamodb"]["Keys"] == {"id": {"S": "c"}}
+        assert len(output_of("backup", "list")) == 1

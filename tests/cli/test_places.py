@@ -153,8 +153,8 @@ def test_a_misspelled_region_is_an_error_and_an_empty_one_is_not():
         assert "did you mean us-east-1?" in error_of(command, "--region", "us-est-1", status=2)
     for region in "us-east-2", "local":
         output_of("reset", "--region", region)
-        taken = run_in_process("snapshot", "--region", region)
-        assert (taken.status, taken.stderr.count(f"in us-east-1, not in {region}")) == (0, 1)
+        assert f"in us-east-1, not in {region}" in error_of("snapshot", "--region", region, status=1)
+        output_of("snapshot", "--region", region, "--allow-empty")
 
 
 def test_a_terminal_shows_what_was_removed_and_where(cluster, tmp_path):

@@ -380,21 +380,24 @@ async def test_a_reset_removes_the_backups_of_its_account_and_region(autojump_cl
 
 
 @pytest.mark.slow
-async def test_a_snapshot_has_the_backups_of_its_time_but_no_history(autojump_clock):
+async def test_a_restore_keeps_later_backups_and_brings_back_deleted_ones_but_no_history(autojump_clock):
     async with database() as db:
         await db.create()
         await db.recover()
         await db.put("a")
         arn = await db.back_up()
         snapshot = await db.cluster.snapshots.take()
-        await db.back_up()
+        await db.put("b")
+        later = await db.back_up()
         await db.DeleteBackup(BackupArn=arn)
         await db.advance(60)
         for name in ("one", "two"):
             await db.cluster.snapshots.restore(snapshot)
-            assert await db.listed(BackupType="ALL") == [arn]
+            assert sorted(await db.listed(BackupType="ALL")) == sorted([arn, later])
             await db.restore(arn, name)
             assert await db.items(name) == {"a": "old"}
+        await db.restore(later, "later")
+        assert await db.items("later") == {"a": "old", "b": "old"}
         assert (await db.window())[0] == pytest.approx(db.now, abs=2)
 
 

@@ -126,7 +126,7 @@ def test_requests_during_a_restore_get_retryable_errors(server: Server, db: Any)
 def test_a_snapshot_can_be_of_one_account_and_region(server: Server, db: Any) -> None:
     clients.create_table(db, "orders", sort_type="N")
     mine = server.change("snapshot", account="000000000000", region="us-east-1")["id"]
-    others = server.change("snapshot", account="111111111111")["id"]
+    others = server.change("snapshot", account="111111111111", allow_empty=True)["id"]
     db.put_item(TableName="orders", Item=item(1))
     server.change("restore", id=others)
     assert contents(db, "orders") == [item(1)]

@@ -112,11 +112,12 @@ class _MirroredSnapshots(Snapshots):
             self._states[id_] = mirror.history.copy(), dict(mirror.aside)
         return id_
 
-    async def restore(self, id_: str) -> None:
+    async def restore(self, id_: str) -> list[Tree]:
         async with self._compared.comparison.turn:
-            await super().restore(id_)
+            replayable = await super().restore(id_)
             self._compared.comparison.reads.clear()
             await self._compared.mirror.restore(*self._states[id_])
+        return replayable
 
     def remove(self, id_: str) -> None:
         super().remove(id_)

@@ -22,6 +22,7 @@ from trinamo.cluster.records import decode_record, encode_record
 from trinamo.lsm.formats import SUBSETS
 from trinamo.lsm.layout import FORMAT
 from trinamo.model.scaling.targets import ScalableTarget
+from trinamo.server.control.kept_records import KeptRecords
 from trinamo.server.control.kept_tables import Likenesses
 from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world.spool import Spool
@@ -47,6 +48,8 @@ class Snapshot:
     targets: list[ScalableTarget]
     likenesses: Likenesses = attrs.Factory(dict)
     """Only the process that took the snapshot has these, and no file does."""
+    unprocessed: list[KeptRecords] = attrs.Factory(list)
+    """Only an unnamed snapshot has these."""
 
 
 class Unreadable(Exception):

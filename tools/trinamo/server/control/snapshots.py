@@ -16,7 +16,7 @@ from typing import Any, Final
 import attrs
 import trio
 
-from trinamo.base import OperatingError, OutcomeUnknown
+from trinamo.base import OperatingError, OutcomeUnknown, Tree, WrongEpoch
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.records import decode_record, encode_record
@@ -26,11 +26,13 @@ from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_for_copies
+from trinamo.server.control.kept_records import KeptRecords, give_back, keep_records
 from trinamo.server.control.kept_tables import KeptTables, likenesses_of
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere
 from trinamo.server.control.majority import on_majority
 from trinamo.server.control.named_snapshots import NamedSnapshots, is_named, no_snapshot
 from trinamo.server.control.quiescence import finish_work, work_ended
+from trinamo.server.control.restore_room import RestoreRoom
 from trinamo.server.control.snapshot_file import Snapshot
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
@@ -43,6 +45,7 @@ from trinamo.world.folder import Folder, TemporaryFolder
 from trinamo.world.spool import Spool
 
 SNAPSHOTS_MAX: Final = 64
+PLACES_SHOWN: Final = 5
 HOLD_S: Final = 10.0  # the lease: longer than a read waits for an election
 RENEW_AFTER_S: Final = 1.0
 FILLING_MAX_S: Final = (
@@ -129,7 +132,7 @@ class Snapshots:
         async with self._taking:
             if len(self._snapshots) >= SNAPSHOTS_MAX:
                 raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
-            copy = partial(self._copy, account, region, None)
+            copy = partial(self._copy, account, region, is_named=False)
             id_, self._snapshots[id_] = await on_majority(self._cluster, copy, failed="the snapshot failed")
             return id_
 
@@ -138,17 +141,41 @@ class Snapshots:
         await finish_work(self._cluster, [(account, region)])
         async with self._taking:
             await self.named.check_free(account, name)
-            copy = partial(self._copy, account, region, self._positions)
+            copy = partial(self._copy, account, region, is_named=True)
             _, snapshot = await on_majority(self._cluster, copy, failed="the snapshot failed")
             await self.named.save(name, snapshot)
 
+    async def check_has_tables(
+        self, account: str | None, region: str | None, confined_to: str | None
+    ) -> None:
+        """Raise `BadControlRequest` if an account and a Region have no table, but the caller can see some elsewhere."""
+
+        async def check(node: Node) -> None:
+            tables = [
+                each
+                for each in node.view.tables.values()
+                if each.is_visible and each.spec.name != self._positions
+            ]
+            if any(map(_copied(node, account, region), tables)):
+                return
+            if others := list(filter(_copied(node, confined_to, None), tables)):
+                places = sorted({_place_text(account and each.account, each.region) for each in others})
+                raise BadControlRequest(
+                    f"the snapshot would save no table: the server has its tables in {', '.join(places[:PLACES_SHOWN])}"
+                    f"{' and more' if len(places) > PLACES_SHOWN else ''}, not in {_place_text(account, region)}. "
+                    'To take it anyway, pass --allow-empty, or "allow_empty": true'
+                )
+
+        if account is not None or region is not None:
+            await on_majority(self._cluster, check, failed="the snapshot failed")
+
     async def _copy(
-        self, account: str | None, region: str | None, left_out: str | None, node: Node
+        self, account: str | None, region: str | None, node: Node, *, is_named: bool
     ) -> tuple[str, Snapshot]:
         self._taken += 1
         # The count alone would repeat the ID of another process, or of one that has ended.
         id_ = f"s{self._taken}-{node.world.random.getrandbits(32):08x}"
-        chosen = _without(left_out, _copied(node, account, region))
+        chosen = _without(self._positions if is_named else None, _copied(node, account, region))
         for record in filter(chosen, list(node.view.tables.values())):
             await node.database.replicas.receive(record)
         spool = Spool(self._directory)
@@ -157,7 +184,9 @@ class Snapshots:
             await wait_until_filled(node.catalog, chosen, node.world.clock, FILLING_MAX_S)
             async with requests_held(self._cluster, id_) as renew:
                 tables = list(filter(chosen, node.view.tables.values()))
-                marks_them = left_out is None and self._may_keep(node, tables)
+                streamed = [each.table_id for each in tables if each.streams]
+                unprocessed = await keep_records(self._cluster, streamed, spool, is_named=is_named)
+                marks_them = not is_named and self._may_keep(node, tables)
                 likenesses = await likenesses_of(node, tables if marks_them else (), renew)
                 copies = await take_snapshot(
                     node.catalog, node.router, chosen, node.world.clock, spool, renew
@@ -165,30 +194,48 @@ class Snapshots:
             on_failure.pop_all()
         is_within = _within(node, account, region)
         targets = (each for each in node.view.targets.values() if is_within(each.key.table))
-        return id_, Snapshot(account, region, spool, copies, copy_targets(node.view, targets), likenesses)
+        saved_targets = copy_targets(node.view, targets)
+        return id_, Snapshot(account, region, spool, copies, saved_targets, likenesses, unprocessed)
 
     def _may_keep(self, node: Node, tables: Sized) -> bool:
         """Whether a restore of these tables may keep some (`kept_tables`)."""
         # Reads spend capacity too, and only a new table has all of it again.
         return len(tables) > 1 and self._cluster.processes is None and not node.config.throttling
 
-    async def restore(self, id_: str) -> None:
-        """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
+    async def restore(self, id_: str) -> list[Tree]:
+        """Restore the tables of a snapshot, and remove tables that were created after it. All backups stay.
+
+        Returns the triggers that have got unprocessed records back. Raises `BadControlRequest`.
+        """
         failed, attempted = "the snapshot was not restored", set[str]()
         snapshot = await self._find(id_)
         left_out = self._positions if is_named(id_) else None
         account, region = snapshot.account, snapshot.region
-        removal = _Removal(account, region)
+        removal = _Removal(account, region, keeps_backups=True)
+        copies: list[SavedTable] | None = None
 
         async def replace_tables(node: Node) -> Node:
+            nonlocal copies
+            if (
+                copies is None
+            ):  # the same for all attempts. A backup never changes, so one that exists is kept
+                present = node.view.tables
+                copies = [
+                    each
+                    for each in snapshot.copies
+                    if not (each.record.backup and each.record.address in present)
+                ]
             if any(region not in (None, each.record.region) for each in snapshot.copies):
                 await everywhere(self._cluster, "add aliases")  # a reset of their Region may have ended them
             chosen, clock = _without(left_out, _copied(node, account, region)), node.world.clock
+            await wait_until_filled(
+                node.catalog, lambda each: chosen(each) and bool(each.backup), clock, FILLING_MAX_S
+            )
             await _before_removal(node, account, region)
             within = _within(node, account, region)
-            if snapshot.copies or not removal.is_done(node):
+            if copies or not removal.is_done(node):
                 targets = partial(targets_replaced, node.view, within, snapshot.targets, clock.wall())
-                await self._replace(node, snapshot, chosen, targets, attempted)
+                await self._replace(node, snapshot, copies, chosen, targets, attempted)
             else:
                 with _after_commit():
                     await replace_targets(node.catalog, within, snapshot.targets, clock.wall())
@@ -202,35 +249,52 @@ class Snapshots:
                 unknown="the snapshot may or may not have been restored",
             )
             await everywhere(self._cluster, "follow catalog", version=node.view.version)
+            replayable = await give_back(self._cluster, snapshot.unprocessed, snapshot.spool)
         if not node.config.settled:
             # The tables are restored in any case, and a partition without a leader soon serves no reads.
             with suppress(OperatingError):
                 await wait_for_copies(
                     self._cluster, filter(_copied(node, account, region), node.view.tables.values())
                 )
+        return replayable
 
     async def _replace(
         self,
         node: Node,
         snapshot: Snapshot,
+        copies: Sequence[SavedTable],
         chosen: Chosen,
         targets: Callable[[Tables], CatalogChange],
         attempted: set[str],
     ) -> None:
-        """Make one attempt to replace the chosen tables, except for those that still equal their copies."""
+        """Make one attempt to replace the chosen tables, except for backups and for those that still equal their copies."""
         known = dict(snapshot.likenesses)
         snapshot.likenesses.clear()  # so a second attempt replaces all tables
         async with AsyncExitStack() as hold:
             kept = KeptTables(node, self._cluster.barrier, hold, known)
+            processes = self._cluster.processes
+            replaced = await kept.choose(copies)
+            room = RestoreRoom(
+                node, replaced, 1 if processes is None else 1 + len(processes.others), self._directory
+            )
+            if not attempted:  # otherwise the tables of an earlier attempt may still take their room
+                await room.require()
+
+            def exchanged_targets(restored: Tables) -> CatalogChange:
+                if any(chosen(each) and each.backup and each.filling for each in node.view.tables.values()):
+                    raise WrongEpoch("a backup has begun during the restore, and still needs its table")
+                return targets(kept.with_kept(restored))
+
             await restore_snapshot(
                 node.catalog,
                 node.router,
-                await kept.choose(snapshot.copies),
-                lambda table: chosen(table) and table.address not in kept.tables,
+                replaced,
+                lambda table: chosen(table) and table.backup is None and table.address not in kept.tables,
                 node.world.clock,
                 attempted=attempted,
-                targets=lambda restored: targets(kept.with_kept(restored)),
+                targets=exchanged_targets,
                 before_exchange=kept.before_exchange if self._may_keep(node, snapshot.copies) else None,
+                room=room.for_batch,
             )
             snapshot.likenesses.update(kept.likenesses())
 
@@ -273,7 +337,8 @@ class Snapshots:
             assert isinstance(record, TableRecord)
             copies.append(SavedTable(record, spool, start, end))
         targets = [each for each in map(decode_record, found["targets"]) if isinstance(each, ScalableTarget)]
-        return Snapshot(found["account"], found["region"], spool, copies, targets)
+        unprocessed = [KeptRecords(*each) for each in found["unprocessed"]]
+        return Snapshot(found["account"], found["region"], spool, copies, targets, unprocessed=unprocessed)
 
     def describe(self, id_: str) -> dict[str, Any] | None:
         """Return a snapshot without its rows, for another process. None if it is not here."""
@@ -287,6 +352,7 @@ class Snapshots:
             "end": snapshot.spool.end,
             "tables": [(encode_record(each.record), each.start, each.end) for each in snapshot.copies],
             "targets": [encode_record(each) for each in snapshot.targets],
+            "unprocessed": [tuple(each) for each in snapshot.unprocessed],
         }
 
     def read(self, id_: str, position: int) -> bytes:
@@ -338,6 +404,10 @@ def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     return lambda record: (chosen(record) or record.address in aliased) and record.owner not in kept_accounts
 
 
+def _place_text(account: str | None, region: str | None) -> str:
+    return " of ".join(filter(None, (region, account and f"account {account}")))
+
+
 def _without(name: str | None, chosen: Chosen) -> Chosen:
     return lambda record: chosen(record) and not (record.is_visible and record.spec.name == name)
 
@@ -380,6 +450,7 @@ class _Removal:
 
     account: str | None
     region: str | None
+    keeps_backups: bool = False
     _earlier: set[str] | None = None
 
     def is_done(self, node: Node) -> bool:
@@ -387,7 +458,8 @@ class _Removal:
         chosen = (
             _copied(node, self.account, self.region) if self.account or self.region else tables_of(None, None)
         )
-        present = {each.table_id for each in node.view.tables.values() if chosen(each)}
+        tables = filter(chosen, node.view.tables.values())
+        present = {each.table_id for each in tables if not (self.keeps_backups and each.backup)}
         if self._earlier is not None and self._earlier.isdisjoint(present):
             return True
         self._earlier = present

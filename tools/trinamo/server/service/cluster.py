@@ -34,7 +34,7 @@ from trinamo.server.checkpoints.losses import Losses
 from trinamo.server.checkpoints.rewinds import Rewinds
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_stream
-from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
+from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, live_node, needs_nodes
 from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.request_barrier import RequestBarrier
@@ -60,6 +60,7 @@ from trinamo.server.triggers.first_process import run_in_first_process
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec
+from trinamo.server.triggers.unprocessed import UnprocessedRecords
 from trinamo.world import Clock, Random, SystemClock, seeded_random, system_random
 from trinamo.world.stalls import ActiveClock
 
@@ -162,6 +163,12 @@ class Cluster:
         )
         # The functions that `everywhere` can call in this process, by name.
         self.functions = {**functions_of_process(self), **self.usage.functions, **self.open_work.functions}
+        self.functions |= UnprocessedRecords(
+            self.triggers,
+            lambda: live_node(self).handle,
+            (self.account, config.region),
+            declared=bool(config.triggers),
+        ).functions
         self.functions |= {
             "add aliases": self._add_aliases,
             "end aliases": self._end_aliases,

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 import trio
 
+from trinamo.base import Tree
 from trinamo.gateway.control_routes import RouteHandler
 from trinamo.gateway.http.protocol import Handle
 from trinamo.server.checkpoints.sets import History
@@ -24,7 +25,7 @@ class EngineSnapshots(Protocol):
 
     async def require(self, id_: str) -> None: ...
 
-    async def restore(self, id_: str) -> None: ...
+    async def restore(self, id_: str) -> list[Tree]: ...
 
     async def is_of(self, id_: str, account: str) -> bool: ...
 

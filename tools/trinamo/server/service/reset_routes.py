@@ -91,8 +91,18 @@ def reset_routes(cluster: Cluster) -> list[Route]:
 
     async def take(request: ControlRequest) -> Tree:
         body = dict(request.parameters)
-        name = body.pop("name", None)
+        name, allows_empty = body.pop("name", None), body.pop("allow_empty", False)
         account, region = locate(*_namespace("snapshot", attrs.evolve(request, parameters=body)))
+        if not isinstance(allows_empty, bool):
+            raise BadControlRequest("allow_empty must be true or false")
+        if not allows_empty:
+            # A sandbox sees no other account either.
+            is_confined = request.confined_to is not None or (
+                account is not None and account in cluster.sandboxes
+            )
+            await cluster.require_nodes().snapshots.check_has_tables(
+                account, region, account if is_confined else None
+            )
         if name is None:
             return {"id": await cluster.snapshots.take(account, region)}
         if not isinstance(name, str):
@@ -108,8 +118,8 @@ def reset_routes(cluster: Cluster) -> list[Route]:
     async def restore(request: ControlRequest) -> Tree:
         if list(request.parameters) != ["id"] or not isinstance(id_ := request.parameters["id"], str):
             raise BadControlRequest('restore takes {"id": ID}, with the ID that snapshot returned')
-        await cluster.snapshots.restore(await resolve(request, id_))
-        return {}
+        replayable = await cluster.snapshots.restore(await resolve(request, id_))
+        return {"replayable": replayable} if replayable else {}
 
     async def remove(request: ControlRequest) -> Tree:
         id_ = request.path["id"]
