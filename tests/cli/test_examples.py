@@ -12,12 +12,13 @@ from pathlib import Path
 import click
 import pytest
 
-from cli.calls import output_of
+from cli.calls import output_of, run_in_process
 from cli.conftest import use_server
 from cli.test_blocked_triggers import block, blockable_project
 from cli.test_dev import running
 from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
+from migration.directories import unpack
 from real_data import dataset
 from trinamo.cli.main import trinamo
 
@@ -58,7 +59,9 @@ def lines(command: click.Command) -> list[str]:
 
 ALL = {" ".join(path): command for path, command in commands(trinamo)}
 TALKING = [
-    path for path in ALL if path.split()[0] not in ("bench", "dev", "node", "run", "snapshot", "triggers")
+    path
+    for path in ALL
+    if path.split()[0] not in ("bench", "convert", "dev", "node", "run", "snapshot", "triggers")
 ]
 
 
@@ -212,3 +215,10 @@ def test_the_help_explains_shell_completion() -> None:
     shown = "\n".join(output_of("--help"))
     for shell in ("bash", "zsh", "fish"):
         assert f"_TRINAMO_COMPLETE={shell}_source trinamo" in shown
+
+
+@pytest.mark.rocksdb
+def test_the_examples_of_convert_go_there_and_back(tmp_path, monkeypatch):
+    monkeypatch.chdir(unpack("format8-stopped", tmp_path).path.parent)
+    for line in lines(ALL["convert"]):
+        assert run_in_process(*shlex.split(line)[1:]).stdout.startswith("Converted")

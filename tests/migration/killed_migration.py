@@ -1,7 +1,8 @@
 """A process that migrates a directory and sends itself SIGKILL before the n-th call that changes the disk.
 
-    python killed_migration.py DIRECTORY N
+    python killed_migration.py DIRECTORY N [ENGINE]
 
+With an ENGINE, it converts the directory instead.
 With an N that is never reached it prints the names of these calls. They are the same in every run.
 """
 
@@ -12,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
-from trinamo.migration import migrate, stores
+from trinamo.migration import convert, migrate, stores
 
 CHANGING = {
     "mkdir",
@@ -27,7 +28,7 @@ CHANGING = {
 }
 
 
-def main(path: Path, moment: int) -> None:
+def main(path: Path, moment: int, engine: Any = None) -> None:
     calls: list[str] = []
 
     def count(_frame: FrameType, event: str, function: Any) -> None:
@@ -38,10 +39,13 @@ def main(path: Path, moment: int) -> None:
 
     setattr(stores, "BATCH_SIZE", 16 << 10)  # noqa: B010  # it is Final. A small directory gets several batches
     sys.setprofile(count)
-    migrate(path, lambda _line: None)
+    if engine is None:
+        migrate(path, lambda _line: None)
+    else:
+        convert(path, engine, lambda _line: None)
     sys.setprofile(None)
     print(*calls)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), int(sys.argv[2]))
+    main(Path(sys.argv[1]), int(sys.argv[2]), *sys.argv[3:])

@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.base import StorageError
-from trinamo.lsm.layout import FORMAT, FORMAT_KEY
+from trinamo.lsm.layout import FORMAT as FORMAT
+from trinamo.lsm.layout import FORMAT_KEY
 from trinamo.lsm.rocks import RocksEngine
 from trinamo.lsm.store_files import engine_of
 from trinamo.lsm.store_files import find_stores as find_stores

@@ -5,10 +5,9 @@ directory, so an interrupted migration begins again. After it, that version reje
 exchange.
 """
 
-import fcntl
-import os
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, closing, contextmanager, suppress
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +15,10 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.formats import find_format, find_stores
 from trinamo.migration import from_format1
 from trinamo.migration.exchange import Exchange
+from trinamo.migration.locks import locked_directory, locked_store
 from trinamo.migration.stores import NewStores, NodeDamaged, OldStores, Report, megabytes
+
+_IS_WINDOWS: Final = sys.platform == "win32"
 
 MIGRATIONS: Final[dict[int, Callable[[OldStores, NewStores], None]]] = {1: from_format1.rewrite}
 """For each format in `trinamo.lsm.formats.MIGRATED`, the function that writes its stores in a later format."""
@@ -28,24 +30,40 @@ def migrate(path: Path, report: Report) -> None:
     Raises `StorageError`. Then the directory has all its data, and the next call tries again.
     """
     try:
-        with _locked(path, os.O_RDONLY, fcntl.flock):  # against another migration
-            exchange = Exchange(path)
-            exchange.recover()
-            while (found := find_format(path)) in MIGRATIONS:
-                assert found is not None
-                _migrate_from(found, path, exchange, report)
+        with locked_directory(path):
+            migrate_locked(path, report)
     except (StorageError, OSError) as error:
         kind = StorageDamaged if isinstance(error, StorageDamaged) else StorageError
         raise kind(f"data directory {path} was not migrated, and no data was lost: {error}") from error
+
+
+def migrate_locked(path: Path, report: Report) -> None:
+    """Do what `migrate` does, in a directory that the caller has locked. Also raises `OSError`."""
+    exchange = Exchange(path)
+    exchange.recover()
+    while (found := find_format(path)) in MIGRATIONS:
+        assert found is not None
+        if _IS_WINDOWS:
+            raise StorageError(
+                "it has an earlier format, which Windows cannot migrate: open it once in WSL or a container"
+            )
+        _migrate_from(found, path, exchange, report)
+
+
+def recover(path: Path) -> None:
+    """Only finish or undo an exchange of stores that was interrupted. Raises `StorageError`."""
+    try:
+        with locked_directory(path):
+            Exchange(path).recover()
+    except (StorageError, OSError) as error:
+        raise StorageError(f"data directory {path}: {error}") from error
 
 
 def _migrate_from(found: int, path: Path, exchange: Exchange, report: Report) -> None:
     nodes = find_stores(path)
     with ExitStack() as locks:
         for node in nodes:
-            locks.enter_context(
-                _locked(path / node / "LOCK", os.O_RDWR | os.O_CREAT, fcntl.lockf)
-            )  # as RocksDB does
+            locks.enter_context(locked_store(path / node))
         size = sum(
             file.stat().st_size for node in nodes for file in (path / node).iterdir() if _has_rows(file)
         )
@@ -81,16 +99,3 @@ def _write(found: int, old: OldStores, exchange: Exchange, size: int, report: Re
 
 def _has_rows(file: Path) -> bool:
     return file.suffix in (".sst", ".log")
-
-
-@contextmanager
-def _locked(path: Path, flags: int, lock: Callable[[int, int], object]) -> Iterator[None]:
-    descriptor = os.open(path, flags, 0o644)
-    try:
-        try:
-            lock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except (BlockingIOError, PermissionError) as error:
-            raise StorageError("it is in use by another process") from error
-        yield
-    finally:
-        os.close(descriptor)

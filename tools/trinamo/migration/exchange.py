@@ -16,6 +16,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from trinamo.lsm.formats import MIGRATION_DIRECTORY
+from trinamo.world.files import sync_directory
 
 
 class Exchange:
@@ -35,11 +36,11 @@ class Exchange:
     def commit(self, nodes: Sequence[str], damaged: Collection[str]) -> None:
         """Put the stores in `new`, whose files are durable, in the place of the old ones."""
         draft = self._work / "nodes.tmp"
-        draft.write_text(
-            "".join(f"{node} damaged\n" if node in damaged else f"{node}\n" for node in nodes),
-            encoding="utf-8",
-        )
-        _sync(draft, *(self.new / node for node in nodes), self.new, self._work, self._path)
+        with draft.open("w", encoding="utf-8") as file:
+            file.writelines(f"{node} damaged\n" if node in damaged else f"{node}\n" for node in nodes)
+            file.flush()
+            os.fsync(file)
+        _sync(*(self.new / node for node in nodes), self.new, self._work, self._path)
         _move(draft, self._list)
         self._finish()
 
@@ -81,10 +82,6 @@ def _move(source: Path, target: Path) -> None:
     _sync(target.parent, source.parent)
 
 
-def _sync(*paths: Path) -> None:
-    for path in paths:
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+def _sync(*directories: Path) -> None:
+    for directory in directories:
+        sync_directory(directory)

@@ -90,14 +90,20 @@ def create_data(data: Path | None) -> None:
             (data / ".gitignore").write_text("*\n", encoding="utf-8")
 
 
-def upgrade_data(data: Path) -> None:
-    """Migrate a directory of an earlier version now, while signals still end the process at once. Raises `StartFailed`."""
+def upgrade_data(data: Path, *, migrates: bool = True) -> None:
+    """Migrate a directory of an earlier version now, while signals still end the process at once. Raises `StartFailed`.
+
+    Unless it `migrates`, it only ends an interrupted conversion.
+    """
     from trinamo.base import StorageDamaged, StorageError
     from trinamo.server.launch.serve import DataDamaged, StartFailed
-    from trinamo.server.nodes.directory import upgrade
+    from trinamo.server.nodes.directory import recover_stores, upgrade
 
     try:
-        upgrade(data, lambda line: LossyStderr().write(f"{line}\n"))
+        if migrates:
+            upgrade(data, lambda line: LossyStderr().write(f"{line}\n"))
+        else:
+            recover_stores(data)
     except StorageError as error:
         raise (DataDamaged if isinstance(error, StorageDamaged) else StartFailed)(str(error)) from error
 

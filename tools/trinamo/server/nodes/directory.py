@@ -13,7 +13,7 @@ version, is refused when the storage is opened. Directories of an earlier versio
 5. Nor does it start if a store belongs to another cluster (`identity.py`).
 """
 
-import sys
+import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -26,7 +26,7 @@ from trinamo.base.log import Logger
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.cluster.records import NodeRecord, Topology, node_number
 from trinamo.lsm import DirectoryStorage, MemoryStorage, ReplicaRecord, Store
-from trinamo.lsm.formats import find_stores, needs_migration
+from trinamo.lsm.formats import MIGRATION_DIRECTORY, find_stores, needs_migration
 from trinamo.lsm.store_files import NODE_NAME as NODE_NAME
 from trinamo.partition.host.rejoining import REJOINING_MEMBERS_MIN
 from trinamo.raft import Entry, EntryKind, Membership
@@ -70,13 +70,17 @@ def disks_of_members[D: Disk](
 def upgrade(path: Path, report: Callable[[str], None]) -> None:
     """Migrate a data directory if it has an earlier format. `report` is called with lines of progress. Raises `StorageError`."""
     if needs_migration(path):
-        if sys.platform == "win32":
-            raise StorageError(
-                f"data directory {path} has an earlier format, which Windows cannot migrate: open it once in WSL or a container"
-            )
         from trinamo.migration import migrate
 
         migrate(path, report)
+
+
+def recover_stores(path: Path) -> None:
+    """End an interrupted conversion, which may have left a node without its directory. Raises `StorageError`."""
+    if os.path.exists(path / MIGRATION_DIRECTORY):
+        from trinamo.migration import recover
+
+        recover(path)
 
 
 def new_storage(config: Config, node: NodeId, *, with_items: bool = True) -> MemoryStorage | DirectoryStorage:
