@@ -68,6 +68,12 @@ class FunctionTests:
         [
             ("copy", [], "with --attributes, or name their version attribute with --version-attribute"),
             ("copy", ["--attributes", ALL.replace("tags", "")], "an item also has tags: name all"),
+            ("copy", [], "This item has __proto__, blobs, codes,"),
+            (
+                "shorter copy",
+                ["--version-attribute", "v"],
+                "a whole item without price: to remove an attribute",
+            ),
             ("nested item", ["--filter", "attribute_not_exists(x)"], "lists or copies"),
             ("dropped", [], "changes its argument's price, which is not stored"),
             ("dropped deep", [], "changes its argument's lines, which is not stored"),
@@ -82,19 +88,24 @@ class FunctionTests:
         assert error.endswith("Nothing was written\n")
         assert self.stored() == ITEM
 
+    def test_a_copy_can_lack_what_was_deleted_from_the_argument(self):
+        self.changed("copy after delete", "--version-attribute", "v", "--filter", "attribute_exists(price)")
+        assert self.stored().keys() == ITEM.keys() - {"price"} | {"x"}
+
     def test_each_item_that_would_get_a_wrong_value_fails(self):
         for name, message in self.failures.items():
             ended = run_in_process(*self.command(name, "--filter", "attribute_not_exists(x)"))
             assert (ended.status, message in ended.stderr, self.stored()) == (1, True, ITEM), ended
 
     @pytest.mark.parametrize(
-        ("name", "message"), [("syntax", "cannot load backfill from"), ("exit", "exited with status 3")]
+        ("name", "message"),
+        [("syntax", "cannot load backfill from"), ("exit", 'exited with status 3, at the item {"id": "a"}')],
     )
     def test_a_file_that_cannot_run_ends_the_command(self, name, message):
-        ended = run_in_process(*self.command(name))
-        assert (ended.status, message in ended.stderr.splitlines()[-1], self.stored()) == (1, True, ITEM), (
-            ended
-        )
+        output_of("item", "put", "trades", '{"id": "b"}')
+        ended = run_in_process(*self.command(name, "--segments", "1"))
+        assert (ended.status, message in ended.stderr.splitlines()[-1]) == (1, True), ended
+        assert not any('"x"' in line for line in output_of("scan", "trades"))
 
     def test_an_edit_of_the_file_does_not_reach_a_running_backfill(self):
         assert self.changed("edits itself") == 1

@@ -17,6 +17,8 @@ class TestPython(FunctionTests):
         "key": """return {"gpk": f"ID#{item['id']}#{item['long']}"}""",
         "in place": """item["lines"][0]["cents"] = item.pop("price") * 100; item.update(share=item["ratio"], big=item["huge"]); return item""",
         "copy": """return {**item, "x": 1}""",
+        "shorter copy": """copy = dict(item); copy["x"] = copy.pop("price"); return copy""",
+        "copy after delete": """del item["price"]; return {**item, "x": 1}""",
         "nested item": """return {"x": item}""",
         "dropped": """item["price"] *= 100; return {"x": 1}""",
         "dropped deep": """item["lines"][0]["n"] = 1; return {"x": 1}""",
@@ -29,7 +31,7 @@ class TestPython(FunctionTests):
         "raises": """return {"x": item["none"]}""",
         "exact": """return {"x": item["long"] * 100}""",
         "syntax": "return (",
-        "exit": "import os; os._exit(3)",
+        "exit": "import os; item['id'] == 'a' and os._exit(3); return {'x': 1}",
         "edits itself": """open(__file__, "w").close(); return {"x": 1}""",
         "large": """return {"x": "x" * 300_000}""",
     }

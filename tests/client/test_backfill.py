@@ -231,6 +231,18 @@ async def test_a_misspelled_version_changes_no_item(autojump_clock, table):
         await table.backfill(discounted, filter=PENDING, version="verison")
 
 
+async def test_a_function_that_gives_the_same_value_again_needs_no_filter(autojump_clock, table):
+    await fill(table, 2)
+    runs = [await table.backfill(lambda item: Set("gpk", f"ID#{item['id']}")) for _ in range(2)]
+    assert [each.changed for each in runs] == [2, 0]
+
+
+async def test_a_product_keeps_its_38_digits(autojump_clock, table):
+    await table.put({"id": "a", "price": Decimal("0." + "1" * 38)})
+    await table.backfill(to_cents, filter=PENDING)
+    assert await prices(table) == {"a": Decimal("11." + "1" * 36)}
+
+
 async def test_a_function_may_print_its_item(autojump_clock, table, capsys):
     await fill(table, 1)
     await table.backfill(lambda item: print(item) or to_cents(item), filter=PENDING)

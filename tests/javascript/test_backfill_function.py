@@ -40,6 +40,10 @@ class TestTypeScript(FunctionTests):
         "in place": "item.lines[0].cents = Math.round(item.price * 100); delete item.price;"
         " return Object.assign(item, { share: item.ratio, big: item.huge });",
         "copy": "return { ...item, x: 1 };",
+        "shorter copy": "const { price, ...rest } = item; return { ...rest, x: price };",
+        "copy after delete": "delete item.price; return { ...item, x: 1 };",
+        "waits for another": "const all = (globalThis.waiting ??= []);"
+        " await new Promise((go) => all.push(go) > 1 && all.splice(0).forEach((each) => each())); return { x: 1 };",
         "nested item": "return { x: item };",
         "dropped": "item.price = 1; return { x: 1 };",
         "dropped deep": "item.lines[0].n = 1; return { x: 1 };",
@@ -57,7 +61,7 @@ class TestTypeScript(FunctionTests):
         "raises": "return { x: item.none.length };",
         "prints": "console.log(item); return { x: 1 };",
         "syntax": "return (",
-        "exit": "process.exit(3);",
+        "exit": "if (item.id === 'a') process.exit(3); return { x: 1 };",
         "edits itself": "require('node:fs').writeFileSync(import.meta.filename, ''); return { x: 1 };",
         "large": "return { x: 'x'.repeat(300_000) };",
     }
@@ -75,6 +79,10 @@ class TestTypeScript(FunctionTests):
 
     def source(self, body):
         return f"export async function backfill(item: Record<string, any>) {{\n{body}\n}}\n"
+
+    def test_calls_of_an_async_function_overlap(self):
+        output_of("item", "put", "trades", '{"id": "b"}')
+        assert self.changed("waits for another", "--segments", "1") == 2
 
     def test_the_function_may_print_its_item(self):
         ended = run_in_process(*self.command("prints"))
