@@ -74,7 +74,7 @@ class Kind(IntEnum):
 
 
 ITEM, LOCK, FEED, RANGE, APPLIED = Kind.ITEM, Kind.LOCK, Kind.FEED, Kind.RANGE, Kind.APPLIED
-STAMP, SETTINGS = Kind.STAMP, Kind.SETTINGS
+STAMP, SETTINGS, VERSION, AGE = Kind.STAMP, Kind.SETTINGS, Kind.VERSION, Kind.AGE
 """For code that every request passes: a global is faster to look up than a member of an enum."""
 
 _KINDS = tuple(Kind)  # faster than the class itself, and a node that starts reads them for each replica

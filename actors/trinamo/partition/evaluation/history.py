@@ -38,8 +38,8 @@ class RemoveVersions(Command):
     versions: list[tuple[bytes, int]]
 
     def apply(self, update: StateUpdate) -> None:
-        for key, time_us in self.versions:
-            update.remove_version(key, time_us)
+        if self.versions:
+            update.remove_versions(self.versions)
 
     def log_bytes(self) -> int:
         return sum(len(key) + 16 for key, _ in self.versions)
