@@ -7,9 +7,9 @@ import pytest
 import trio
 
 from cluster.clusters import until
-from supervisor.splits import HeldRequests, create
+from supervisor.splits import HeldRequests, create, fill, names
 from supervisor.test_table_copies import back_up
-from trinamo.partition.messages.history import Fill
+from trinamo.partition.messages.history import Fill, TrimHistory
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 
@@ -77,6 +77,21 @@ async def test_many_small_versions_are_removed_in_one_pass(autojump_clock):
             await cluster.ask("BatchWriteItem", {"RequestItems": {"busy": items}})
         await trio.sleep(1.5)
         assert 7_500 < sum(size for _, size in versions(cluster, "busy")) <= 10_000
+
+
+async def test_one_node_removes_a_small_excess_in_small_steps(autojump_clock, monkeypatch):
+    async with running(history_bytes=3 * BOUND) as cluster:
+        await with_recovery(cluster, "busy")
+        await fill(cluster, names(1000), table="busy")
+        requests = HeldRequests(monkeypatch, TrimHistory)
+        requests.release()
+        before = len(versions(cluster, "busy"))
+        await trio.sleep(2.5)
+        assert 0.8 * BOUND < sum(size for _, size in versions(cluster, "busy")) <= BOUND
+        removed = before - len(versions(cluster, "busy"))
+        assert removed > 200
+        assert len({request.up_to_us for _, request in requests.seen}) == removed // 25  # one batch each
+        assert len(requests.seen) <= removed // 25 + 1
 
 
 async def test_held_versions_displace_no_others_and_stay_up_to_twice_the_bound(autojump_clock, monkeypatch):

@@ -1,6 +1,7 @@
 """Expired items are deleted exactly once, across failovers, and no other items are."""
 
 import time
+from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
@@ -201,10 +202,20 @@ async def test_an_item_is_deleted_by_an_entry_later_than_its_expiry(autojump_clo
                 assert int(decode_item(change.old)["at"]["N"]) * 1_000_000 < change.clock
 
 
+async def test_the_items_of_one_second_are_deleted_in_small_steps(autojump_clock: MockClock) -> None:
+    async with expiring_table() as one:
+        writes = many(100, DAY_S)
+        await one.write(*writes)
+        await node(one.cluster, "n1").catalog.advance_clock(2 * DAY_S)
+        await one.until_gone(*(write.key for write in writes))
+        by_entry = Counter(change.clock for change in await one.changes() if change.new is None)
+        assert (by_entry.total(), max(by_entry.values())) == (100, ttl_worker.SMALL_STEP)
+
+
 async def test_the_next_leader_continues_deleting(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
-    monkeypatch.setattr(ttl_worker, "KEYS_AT_ONCE", 3)
+    monkeypatch.setattr(ttl_worker, "LARGE_STEP", 3)
     async with expiring_table() as one:
         writes = many(300, DAY_S)
         for start in range(0, len(writes), 50):

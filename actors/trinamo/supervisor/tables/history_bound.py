@@ -6,14 +6,13 @@
    bytes too. So it finds the same time, and nodes that work at once do not remove more than one would.
 3. Versions that cannot be removed, because they are held or their partition has no leader, count as removed. Otherwise they
    would displace the histories of all other tables.
+4. A busy table has a pass every second, so the pass gives way to clients (`trinamo.world.turns`).
 """
 
 from collections import Counter
 from collections.abc import Collection, Iterator
 from heapq import merge
 from typing import Final, NamedTuple
-
-import trio
 
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
@@ -23,8 +22,12 @@ from trinamo.partition.evaluation.history import TRIM_AT_ONCE
 from trinamo.partition.messages.history import TrimHistory
 from trinamo.partition.state.view import StateView
 from trinamo.supervisor.loop.control_context import ControlContext
+from trinamo.supervisor.loop.leader_first import wait_for_leader
+from trinamo.world.turns import Burst
 
-KEPT_SHARE: Final = 0.9  # of the bound, so that not every write is followed by a removal
+SMALL_STEP: Final = 24  # versions; a replica removes them in a third of a millisecond
+SPARE_SHARE: Final = 0.1  # of the bound is removed too, so that not every write is followed by a removal
+SPARE_BYTES_MAX: Final = 64 << 10  # more would make the removals of a busy table rare and long
 FORCED_FACTOR: Final = 2
 """From so many times the bound on, copies and exports in progress lose their versions too."""
 
@@ -44,34 +47,47 @@ class HistoryBound:
     def __init__(self, context: ControlContext, routes: Collection[PartitionRecord]) -> None:
         self._context = context
         self._routes = {route.partition: route for route in routes}
-        size = sum(state.history.totals.size for state in self._states().values())
+        size = self._size()
         self.is_exceeded = size > context.history_bytes_max
         self._forced = size > FORCED_FACTOR * context.history_bytes_max
         self._up_to_us = 0
 
     async def enforce(self) -> None:
-        """Remove versions in steps, until `KEPT_SHARE` of the bound is left."""
+        """Remove versions in steps, until the histories are a little under the bound."""
+        context = self._context
+        burst = Burst(context.clock, SMALL_STEP, TRIM_AT_ONCE)
+        if self._forced:
+            burst.hurry()
+        elif (oldest := next(self._oldest_first(), None)) is not None:
+            await wait_for_leader(context, oldest.partition, self._excess)
+            if self._excess() <= 0:
+                return
         while True:
             before_us = self._up_to_us
-            self._up_to_us, counts = self._next_step()
+            self._up_to_us, counts = self._next_step(burst.step_size)
             await for_each(counts.items(), self._remove)
             if self._up_to_us <= before_us:
                 return
-            await trio.lowlevel.checkpoint()
+            await burst.give_way()
+
+    def _size(self) -> int:
+        return sum(state.history.totals.size for state in self._states().values())
+
+    def _excess(self) -> int:
+        return self._size() - self._context.history_bytes_max
 
     def _states(self) -> dict[PartitionId, StateView]:
         replicas = self._context.host.replicas
         return {partition: replicas[partition].state for partition in self._routes if partition in replicas}
 
-    def _next_step(self) -> tuple[int, Counter[PartitionId]]:
+    def _next_step(self, count: int) -> tuple[int, Counter[PartitionId]]:
         """Return the time up to which versions are removed next, and how many of them each partition has."""
-        states = self._states()
-        excess = sum(state.history.totals.size for state in states.values())
-        excess -= int(KEPT_SHARE * self._context.history_bytes_max)
+        bound = self._context.history_bytes_max
+        excess = self._size() - bound + min(int(SPARE_SHARE * bound), SPARE_BYTES_MAX)
         counts = Counter[PartitionId]()
         up_to_us, new = self._up_to_us, 0
-        for time_us, size, partition, is_held in merge(*(self._oldest(*each) for each in states.items())):
-            if time_us > up_to_us and (excess <= 0 or new >= TRIM_AT_ONCE):
+        for time_us, size, partition, is_held in self._oldest_first():
+            if time_us > up_to_us and (excess <= 0 or new >= count):
                 break
             excess -= size
             if not is_held:
@@ -79,6 +95,9 @@ class HistoryBound:
                 new += time_us > self._up_to_us
                 counts[partition] += 1
         return up_to_us, counts
+
+    def _oldest_first(self) -> Iterator[_Version]:
+        return iter(merge(*(self._oldest(*each) for each in self._states().items())))
 
     def _oldest(self, partition: PartitionId, state: StateView) -> Iterator[_Version]:
         """Yield the versions of a partition, the oldest first. All held versions count as one."""
