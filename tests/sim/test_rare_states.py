@@ -27,6 +27,7 @@ def test_every_rare_state_is_reached_within_the_first_seeds():
 def test_consecutive_seeds_have_all_workloads(first):
     seeds = range(first, first + len(WORKLOADS))
     assert {name for seed in seeds for name in draw_workloads(seed)} == set(WORKLOADS) - {
+        "background",
         "conflicts",
         "discard",
         "rewinds",

@@ -7,6 +7,7 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import attrs
 import orjson
 import pytest
 
@@ -30,6 +31,8 @@ class Liar(SimulatedCluster):
 
     def __init__(self, machines: Sequence[Machine], lie: Lie, knobs: Knobs) -> None:
         kept = Knobs(partition_limit=knobs.partition_limit, transaction_conflicts=knobs.transaction_conflicts)
+        if knobs.feed_bytes is not None:  # the workload needs its bounds
+            kept = attrs.evolve(kept, feed_bytes=knobs.feed_bytes, history_bytes=knobs.history_bytes)
         super().__init__(machines, kept)
         self.told = 0
         self._lie = lie
@@ -183,6 +186,14 @@ def entry_missing(operation: str, answer: Answer) -> int:
     return operation == "Scan of an index" and bool(answer["Items"]) and bool(answer["Items"].pop(0))
 
 
+def index_empty(operation: str, answer: Answer) -> int:
+    """A Query of an index finds nothing."""
+    if operation != "Query of an index":
+        return False
+    answer["Items"] = []
+    return True
+
+
 def deleted_by_nobody(operation: str, answer: Answer) -> int:
     """A stream says that an item was deleted because its time had come."""
     for record in answer.get("Records", []):
@@ -229,11 +240,19 @@ def other_limits(_: str, answer: Answer) -> int:
     return "ScalableTargets" in answer
 
 
-ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records, item_missing)
+ALWAYS: Sequence[Lie] = (
+    entry_missing,
+    deleted_by_nobody,
+    nothing_there_at_all,
+    no_records,
+    item_missing,
+    index_empty,
+)
 """Lies that are told every time: a single one may be taken for an earlier state."""
 
 LIES: dict[str, Sequence[Lie]] = {
     "append": (end_forgotten, elements_exchanged, nothing_there),
+    "background": (index_empty,),
     "backup": (nothing_there_at_all,),
     "bank": (money_missing, entry_missing),
     "batch": (batch_lacks_one, nothing_there),

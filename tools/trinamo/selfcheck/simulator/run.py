@@ -281,6 +281,7 @@ class _Run:
         realistic = traits.random() < REALISTIC_RATE and all(kind.judges_realistic for kind in kinds)
         knobs = attrs.evolve(Knobs.draw(random.Random(f"{seed}/knobs")), settled=not realistic)
         knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit, feed_bytes=kinds[0].feed_bytes)
+        knobs = attrs.evolve(knobs, history_bytes=kinds[0].history_bytes or knobs.history_bytes)
         knobs = attrs.evolve(knobs, transaction_conflicts=kinds[0].transaction_conflicts)
         knobs = knobs.with_bounds_of_regions(random.Random(f"{seed}/regions"))
         knobs = attrs.evolve(knobs, waves=random.Random(f"{seed}/waves").random() < WAVES_RATE)

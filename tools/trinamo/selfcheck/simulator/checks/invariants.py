@@ -19,6 +19,7 @@ request and draws no random number, so a run is the same with and without it.
 13. A leader evaluates clients' writes in their order of arrival (`write_order.py`).
 14. A replica that counts as current for reads has the entries that were committed well before its start.
 15. A vote or an acknowledgement is on the sender's disk when it is sent. A write is on a quorum's disks when it is answered.
+16. A follower with a backlog gets its turns. Work takes no virtual time, so no time passes before its next slice.
 
 A power failure without fsync may take the ordinary entries in a node's log. Invariants 2, 6 and 10 then leave them out.
 """
@@ -133,6 +134,8 @@ class _Seen:
     last: int = 0
     truncated: int = 0
     hibernating: bool = False
+    backlog: tuple[int, float] | None = None
+    """The first entry of a follower's backlog, and when it was first seen."""
     shrunk: bool = False
     """True if the log was truncated at its end, and the copy on disk was not compared since."""
     led: tuple[int, int] | None = None
@@ -327,6 +330,7 @@ class InvariantChecker(trio.abc.Instrument):
                 if was_hibernating and progress.hibernating and core.log.commit == progress.commit:
                     continue
                 self._check_replica(member.node, replica, progress)
+                self._check_backlog(member.node, replica, progress)
                 self._check_disk(member, replica, progress)
                 if core.log.truncated_index > progress.truncated:
                     self._check_truncation(member, replica, progress)
@@ -404,6 +408,15 @@ class InvariantChecker(trio.abc.Instrument):
             self._wrong(
                 f"{node} applied {applied.index} of p{group.partition}, and knows {log.commit} committed"
             )
+
+    def _check_backlog(self, node: NodeId, replica: Replica, seen: _Seen) -> None:
+        backlog, now = replica._backlog, trio.current_time()
+        if not backlog:
+            seen.backlog = None
+        elif seen.backlog is None or seen.backlog[0] != backlog[0].index:
+            seen.backlog = backlog[0].index, now
+        elif now > seen.backlog[1]:
+            self._wrong(f"the backlog of {node} for p{replica.partition} starves at {backlog[0].index}")
 
     def _check_disk(self, member: Member, replica: Replica, seen: _Seen) -> None:
         log = replica.core.log

@@ -28,6 +28,7 @@ from trinamo.selfcheck.simulator.workloads.streams.discard import Discard
 from trinamo.selfcheck.simulator.workloads.streams.kinesis import Kinesis
 from trinamo.selfcheck.simulator.workloads.streams.stream import Stream
 from trinamo.selfcheck.simulator.workloads.streams.trigger import Trigger
+from trinamo.selfcheck.simulator.workloads.tables.background import Background
 from trinamo.selfcheck.simulator.workloads.tables.backup import Backup
 from trinamo.selfcheck.simulator.workloads.tables.clock import Clock
 from trinamo.selfcheck.simulator.workloads.tables.resets import Resets
@@ -80,4 +81,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "rewinds": Rewinds,
     "snapshots": Snapshots,
     "discard": Discard,
+    "background": Background,
 }

@@ -53,6 +53,8 @@ class Workload(ABC):
     """If given, the cluster throttles, with this limit."""
     feed_bytes: ClassVar[int | None] = None
     """If given, each node has this share of `--stream-bytes`."""
+    history_bytes: ClassVar[int | None] = None
+    """If given, the cluster has this `--history-bytes`."""
     transaction_conflicts: ClassVar[bool] = False
     """True if the cluster has `--transaction-conflicts`."""
     takes_turns: ClassVar[bool] = True
