@@ -14,6 +14,7 @@ from trinamo.cli.common.control import control_request
 from trinamo.selfcheck.bench import report
 from trinamo.selfcheck.bench.benchmarks import memory, project, stages, suites
 from trinamo.selfcheck.bench.cli import bench
+from trinamo.selfcheck.bench.harness.rounds import Plan, Workload, prepare
 from trinamo.selfcheck.bench.harness.selection import SystemSelection
 from trinamo.selfcheck.bench.harness.systems import TRINAMO
 
@@ -201,8 +202,28 @@ def test_a_server_under_load_is_sampled(flags: list[str]) -> None:
 @pytest.mark.soak
 @pytest.mark.usefixtures("without_wrk")
 def test_trades_are_measured_at_several_rates() -> None:
-    (curve,) = measured("latency", "--operations", "trade")
+    (curve,) = measured("latency", "--operations", "trade", "--grow", "500")
     assert {(row["errors"], row["lacks_stream"]) for row in curve["points"].values()} == {(0, False)}
+    assert curve["growth"]["writes"] >= 500
+    assert curve["growth"]["is_stream_full"] is False
+
+
+@pytest.mark.soak
+@pytest.mark.usefixtures("without_wrk")
+def test_trades_on_disk_meet_a_full_stream_at_fixed_rates_beside_the_disk() -> None:
+    variant = ["--no-trinamo", "--variant", "--data {tmp} --stream-bytes 300KiB"]
+    (curve,) = measured("latency", "--operations", "trade", "--grow", "2000", *variant)
+    assert curve["growth"]["is_stream_full"] is True
+    assert list(curve["points"]) == list(curve["disk"]) == ["250", "500", "1000", "2000"]
+    assert all(each["p99_ms"] >= each["p50_ms"] > 0 for each in curve["disk"].values())
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_wrk")
+def test_one_server_can_be_prepared_twice() -> None:
+    plan = Plan((Workload("trade", items=50),), (1,), 0.1, 1)
+    with SystemSelection().running() as ([system], _):
+        assert [prepare(system, plan, lambda _: None) for _ in range(2)] == [[], []]
 
 
 @pytest.mark.soak

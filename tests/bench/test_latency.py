@@ -8,7 +8,9 @@ from rich.console import Console
 
 from trinamo.selfcheck.bench import plots, report
 from trinamo.selfcheck.bench.benchmarks.latency import Curve
+from trinamo.selfcheck.bench.harness.disk import Syncs
 from trinamo.selfcheck.bench.harness.rounds import Row
+from trinamo.selfcheck.bench.harness.steady_state import Growth
 
 CLOSED = Row("trinamo", "trade", 64, 1000.0, 1.0, 2.0, 0, "", 100.0, 10.0, None)
 
@@ -42,6 +44,17 @@ def test_given_rates_replace_the_search_and_each_is_stated_with_its_p99(capsys):
     report.show_curves([curve], [], Console(color_system=None))
     stated = [line for line in capsys.readouterr().out.splitlines() if line.startswith("p99 is")]
     assert stated == ["p99 is 7.00 ms at 700 requests/s", "p99 is 23.00 ms at 2,300 requests/s"]
+
+
+def test_the_report_states_the_growth_and_the_latency_of_the_disk(capsys):
+    curve = Curve(
+        CLOSED, limit_ms=5, given_rates=(250,), new=CLOSED, growth=Growth(9000, is_stream_full=False)
+    )
+    curve.points, curve.disk = {250: CLOSED}, {250: Syncs(0.4, 1.5)}
+    report.show_curves([curve], [], Console(color_system=None))
+    shown = capsys.readouterr().out
+    assert "The table first got 9,000 writes, and its stream was not full" in shown
+    assert "p99 is 2.00 ms at 250 requests/s, and the disk's own is 1.50 ms" in shown
 
 
 def test_the_points_of_a_plot_are_in_the_order_of_their_rates() -> None:

@@ -136,10 +136,18 @@ def show_curves(curves: Sequence[Curve], skipped: Sequence[str], console: Consol
         for rate, row in sorted(curve.points.items()):
             table.add_row(f"{rate:,}", *figures(row))
         table.add_row("closed loop", *figures(curve.closed))
+        if curve.new is not None:
+            table.add_row("the same, new table", *figures(curve.new))
         console.print(table)
+        if curve.growth is not None:
+            stream = {None: "", True: ", and its stream was full", False: ", and its stream was not full"}
+            console.print(
+                f"The table first got {curve.growth.writes:,} writes{stream[curve.growth.is_stream_full]}"
+            )
         if curve.given_rates:
             for rate, row in sorted(curve.points.items()):
-                console.print(f"p99 is {row.p99_ms:.2f} ms at {rate:,} requests/s")
+                disk = f", and the disk's own is {curve.disk[rate].p99_ms:.2f} ms" if curve.disk else ""
+                console.print(f"p99 is {row.p99_ms:.2f} ms at {rate:,} requests/s{disk}")
             continue
         highest = f"up to {curve.highest_rate:,} requests/s" if curve.highest_rate else "at no measured rate"
         console.print(f"p99 is under {curve.limit_ms:g} ms {highest}\n")

@@ -24,7 +24,7 @@ from trinamo.selfcheck.bench.commands.measuring import (
     prepared,
     run_plan,
 )
-from trinamo.selfcheck.bench.harness import lifecycle, options, rounds
+from trinamo.selfcheck.bench.harness import lifecycle, options, rounds, steady_state
 from trinamo.selfcheck.bench.harness.rounds import Plan, Workload
 from trinamo.selfcheck.bench.harness.selection import SystemSelection
 
@@ -116,6 +116,9 @@ def http(
     callback=options.integers(1, RATE_MAX),
     help="The requests per second to offer. [default: search for the highest rate]",
 )
+@options.number(
+    "--grow", 0, 10_000_000, steady_state.WRITES, "The writes that a table gets before it is measured."
+)
 @options.connections(64)
 @options.seconds(latency_benchmark.ROUND_SECONDS)
 @options.rounds
@@ -126,6 +129,7 @@ def latency(
     operations: tuple[str, ...],
     limit_ms: int,
     rates: tuple[int, ...],
+    grow: int,
     connections: int,
     seconds: float,
     rounds_: int,
@@ -137,10 +141,13 @@ def latency(
 
     Requests are sent on schedule, however slow the server is, and a latency counts from the scheduled time (an open loop).
     Delays of the load generator count too, so it needs a processor of its own. Operations are those of `trinamo bench http`.
+
+    For trade, put-new and put-indexed, the table first grows and its stream fills, unless a server would need over five
+    minutes for that. A variant with --data gets fixed rates, and its p99 is shown beside that of a sync of its disk.
     """
     plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
     with measuring() as progress, prepared(plan, selection, progress) as (running, remarks):
-        curves = latency_benchmark.measure(running, plan, limit_ms, progress, rates)
+        curves = latency_benchmark.measure(running, plan, limit_ms, progress, rates, grow)
     if seconds < latency_benchmark.ROUND_SECONDS:
         remarks.append(
             f"p99 is not reliable in rounds of less than {latency_benchmark.ROUND_SECONDS:g} seconds"

@@ -168,8 +168,11 @@ def prepare(system: System, plan: Plan, progress: Progress) -> list[str]:
     unsupported: list[str] = []
     preloads = dict.fromkeys(workload.preload for workload in plan.workloads)
     with calling(system) as call:
+        existing = call("ListTables", {})["TableNames"]  # an earlier run against this server has left them
         for operation in dict.fromkeys(preload.operation for preload in preloads):
             for declaration in payload.TABLES[operation]:
+                if declaration["TableName"] in existing:
+                    continue
                 if "StreamSpecification" not in declaration:
                     create_table(call, declaration)
                 elif create_table_with_stream(call, declaration) is None:

@@ -16,6 +16,7 @@ import sysconfig
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from itertools import pairwise
 from pathlib import Path
 
 import attrs
@@ -44,6 +45,8 @@ class System:
     pid: int | None
     calls: str | None = None
     """Its address for `trinamo.client`, `tcp://HOST:PORT`, if it has one."""
+    data: Path | None = None
+    """Its data directory, if it was started with one."""
 
 
 def python_build() -> str:
@@ -183,7 +186,12 @@ def trinamo(
         line = first_line(process)
         host, port = address_of(line.split()[2])
         _, at, calls = line.rstrip(")").partition("calls at ")
-        yield System(name, host, port, process.pid, calls if at else None)
+        yield System(name, host, port, process.pid, calls if at else None, _data_directory(flags))
+
+
+def _data_directory(flags: Sequence[str]) -> Path | None:
+    words = [word for flag in flags for word in flag.split("=", 1)]
+    return next((Path(value) for name, value in pairwise(words) if name == "--data"), None)
 
 
 def source_of(checkout: Path | None) -> tuple[str, Mapping[str, str] | None]:
