@@ -147,7 +147,7 @@ def test_the_size_of_rows_follows_every_kind_of_change():
     rows.put(b"1", bytes(70))
     rows.delete(b"2")
     rows.delete_range(b"4", b"7")
-    loaded.load(rows.values.items())
+    loaded.load((key, rows.get(key)) for key in rows.keys)
     assert rows.size == loaded.size > 70
 
 
