@@ -12,7 +12,7 @@ import pytest
 from bench.changes import soak_unless_figures_changed
 from figures import run
 from figures.readme import README_ROWS, with_rows
-from figures.tables import BENCHMARKS, Benchmark
+from figures.tables import BENCHMARKS, DURABLE, PORTABLE, Benchmark
 from trinamo.selfcheck.bench.cli import bench
 
 
@@ -105,15 +105,33 @@ def test_the_share_of_the_limit_has_its_range():
     ]
 
 
-def test_the_trading_case_shows_the_latencies_at_the_highest_rate():
+def test_the_trading_case_shows_the_latencies_at_the_highest_rate_and_those_of_the_disk():
     points = {"2000": {"p50_ms": 0.5, "p99_ms": 4.0}, "3000": {"p50_ms": 0.9, "p99_ms": 12.0}}
     rows = [
-        {"highest_rate": rate, "points": points, "closed": {"system": system, "rate": 7000.0}}
-        for system, rate in (("trinamo", 2000), ("trinamo --data {tmp}", 0))
+        {
+            "highest_rate": rate,
+            "points": points,
+            "closed": {"system": system, "rate": 7000.0},
+            "new": {"rate": 8000.0},
+            "growth": {"writes": writes},
+            "disk": {each: {"p50_ms": 0.25, "p99_ms": 1.0} for each in points},
+        }
+        for system, rate, writes in (
+            ("trinamo", 2000, 9),
+            (PORTABLE, 3000, 9),
+            (DURABLE, 0, 9),
+            ("dynoxide", 0, 0),
+        )
     ]
-    assert BENCHMARKS["trading"].render({"rows": rows}).splitlines()[2:] == [
-        "| Trinamo in memory | 2,000 | 0.50 | 4.00 | 7,000 |",
-        "| Trinamo with `--data` | 0 | n/a | n/a | 7,000 |",
+    lines = BENCHMARKS["trading"].render({"rows": rows}).splitlines()
+    assert lines[2:5] + lines[8:] == [
+        "| Trinamo, RocksDB | 2,000 | 0.50 | 4.00 | 7,000 | 8,000 |",
+        "| Trinamo, portable engine | 3,000 | 0.90 | 12.0 | 7,000 | 8,000 |",
+        "| Dynoxide | 0 | n/a | n/a | n/a | 8,000 |",
+        "| 2,000 | 0.50 | 4.00 | 0.25 | 1.00 |",
+        "| 3,000 | 0.90 | 12.0 | 0.25 | 1.00 |",
+        "",
+        "Its closed loop has 7,000, and 8,000 on a new table.",
     ]
 
 
@@ -170,13 +188,15 @@ def test_the_readme_quotes_the_rates_of_the_measured_table():
 
 
 def test_the_readme_quotes_the_measured_trades_and_says_whether_they_reach_the_target():
-    rates = [int(cells[0]) for cells in measured_rows("trading").values()]
-    systems = "trinamo", "trinamo --data {tmp}", "dynoxide"
+    rows = measured_rows("trading")
+    rate = int(rows["Trinamo, RocksDB"][0])
     curves = [
-        {"closed": {"system": name}, "highest_rate": rate} for name, rate in zip(systems, rates, strict=True)
+        {"closed": {"system": "trinamo"}, "highest_rate": rate},
+        {"closed": {"system": "dynoxide"}, "highest_rate": int(rows["Dynoxide"][0])},
+        {"closed": {"system": DURABLE}, "points": {"1000": {"p99_ms": float(rows["1,000"][1])}}},
     ]
     check_readme_has("trading", {"rows": curves})
-    assert ("misses that target" in run.README.read_text(encoding="utf-8")) == (rates[0] < 15_000)
+    assert ("misses that target" in run.README.read_text(encoding="utf-8")) == (rate < 15_000)
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):

@@ -41,10 +41,12 @@ def _servers(result: Any) -> Rows:
 
 
 def _trading(result: Any) -> Rows:
-    rates = {system: _rate(curve["highest_rate"]) for system, curve in trading_curves(result).items()}
+    curves = trading_curves(result)
+    own, peer = (_rate(curves[system]["highest_rate"]) for system in ("trinamo", "dynoxide"))
+    on_disk_ms = curves[DURABLE]["points"]["1000"]["p99_ms"]
     return {
-        "Trades per second with p99 under 5 ms": (rates["trinamo"], f"{rates['dynoxide']}, Dynoxide"),
-        "The same on disk, with `--data`": (rates[DURABLE], "not measured"),
+        "Trades per second with p99 under 5 ms": (own, f"{peer}, Dynoxide"),
+        "p99 of 1,000 trades per second, with `--data`": (f"{_rate(on_disk_ms)} ms", "not measured"),
     }
 
 

@@ -22,6 +22,7 @@ OPERATIONS: Final = {
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
 ONE_NODE: Final = "trinamo --nodes 1"
 DURABLE: Final = "trinamo --data {tmp}"
+PORTABLE: Final = "trinamo TRINAMO_STORAGE_ENGINE=portable"
 
 
 class Benchmark(NamedTuple):
@@ -161,18 +162,34 @@ def trading_curves(result: Any) -> dict[str, Any]:
 
 
 def _trading(result: Any) -> str:
-    names = {
-        "trinamo": "Trinamo in memory",
-        DURABLE: "Trinamo with `--data`",
-        "dynoxide": "Dynoxide in memory",
-    }
-    rows = []
-    for system, curve in trading_curves(result).items():
-        rate = curve["highest_rate"]
-        point = curve["points"].get(str(rate), {})
-        rows.append((names[system], rate, point.get("p50_ms"), point.get("p99_ms"), curve["closed"]["rate"]))
-    header = "Trades per second", "Highest rate with p99 under 5 ms", "p50 ms", "p99 ms", "Closed loop"
-    return _table(header, rows)
+    names = {"trinamo": "Trinamo, RocksDB", PORTABLE: "Trinamo, portable engine", "dynoxide": "Dynoxide"}
+    curves, rows = trading_curves(result), []
+    for system, name in names.items():
+        curve = curves[system]
+        point = curve["points"].get(str(curve["highest_rate"]), {})
+        steady = curve["closed"]["rate"] if curve["growth"]["writes"] else None
+        latencies = point.get("p50_ms"), point.get("p99_ms")
+        rows.append((name, curve["highest_rate"], *latencies, steady, curve["new"]["rate"]))
+    header = "Highest rate with p99 under 5 ms", "p50 ms", "p99 ms", "Closed loop", "Closed loop, new table"
+    return f"{_table(('Trades per second, in memory', *header), rows)}\n\n{_trading_on_disk(curves[DURABLE])}"
+
+
+def _trading_on_disk(curve: Any) -> str:
+    rows = [
+        (
+            int(rate),
+            point["p50_ms"],
+            point["p99_ms"],
+            curve["disk"][rate]["p50_ms"],
+            curve["disk"][rate]["p99_ms"],
+        )
+        for rate, point in curve["points"].items()
+    ]
+    header = "Trades per second, RocksDB with `--data`", "p50 ms", "p99 ms", "A sync: p50 ms", "p99 ms"
+    closed = (
+        f"Its closed loop has {curve['closed']['rate']:,.0f}, and {curve['new']['rate']:,.0f} on a new table."
+    )
+    return f"{_table(header, rows)}\n\n{closed}"
 
 
 def _operations(result: Any) -> str:
@@ -282,7 +299,8 @@ BENCHMARKS: Final = {
     "testing": Benchmark("testing --steps", _testing),
     "seeded": Benchmark("testing --seeded --rounds 3", _seeded),
     "trading": Benchmark(
-        "latency --operations trade --rounds 1 --variant '--data {tmp}' --peers dynoxide --install-peers",
+        "latency --operations trade --rounds 1 --variant TRINAMO_STORAGE_ENGINE=portable --variant '--data {tmp}'"
+        " --peers dynoxide --install-peers",
         _trading,
     ),
     "chaos": Benchmark("chaos docs/examples test_library.py", _chaos),

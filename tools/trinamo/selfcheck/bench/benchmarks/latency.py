@@ -7,7 +7,7 @@ If rates are given, only these are offered. The closed loop is then one short ro
 
 1. Writes that add items or stream records are measured in the steady state (`harness/steady_state.py`). So all rates meet the same
    state, and none meets the backlog of an earlier rate.
-2. With a data directory, p99 follows the disk's at nearly any rate, so a search would find a rate by chance. Such a system gets
+2. With a data directory, p99 is near the limit even at low rates, so a search would find a rate by chance. Such a system gets
    fixed rates, and the disk's own latency is measured after each.
 """
 
