@@ -139,20 +139,18 @@ class Cluster:
         remote = None if config.upstream is None else RemoteStreams(lambda: self.stream_delay_s())
         replicated = partial(wait_for_stream, self)
         self.local_handlers = LocalHandlers(self.clock, self.account, config.region, config.auth)
-        self.triggers = Triggers(
-            TriggerContext(
-                ask,
-                self.clock,
-                self.wall_clock.now,
-                self.random,
-                checkpoints,
-                remote,
-                replicated,
-                self._table_id_of,
-                hold_shard=partial(hold_shard, self) if remote is None else None,
-            ),
-            self.local_handlers,
+        trigger_context = TriggerContext(
+            ask,
+            self.clock,
+            self.wall_clock.now,
+            self.random,
+            checkpoints,
+            remote,
+            replicated,
+            self._table_id_of,
+            hold_shard=partial(hold_shard, self) if remote is None else None,
         )
+        self.triggers = Triggers(trigger_context, self.local_handlers)
         self.open_requests = OpenRequests(self.clock)
         self.open_work = OpenWork(
             self.open_requests,
@@ -165,6 +163,7 @@ class Cluster:
         self.functions = {**functions_of_process(self), **self.usage.functions, **self.open_work.functions}
         self.functions |= UnprocessedRecords(
             self.triggers,
+            trigger_context,
             lambda: live_node(self).handle,
             (self.account, config.region),
             declared=bool(config.triggers),

@@ -100,6 +100,10 @@ class Checkpoints:
         """Return the last sequence number that a trigger has finished in a shard, `FINISHED`, or None if it has not begun."""
         if self._ask is not None and trigger not in self._loaded:
             await self._load(self._ask, trigger)
+        return self.known(trigger, shard)
+
+    def known(self, trigger: str, shard: str) -> str | None:
+        """Return what `read` does, without a request. It is None before the trigger's first `read`."""
         return self._checkpoints.get((trigger, shard))
 
     def unfinished(self, trigger: str) -> list[str]:

@@ -32,6 +32,7 @@ from trinamo.triggers import (
 )
 from trinamo.triggers.delivery import AT, SKIPPED, Record, sequence_number
 from trinamo.triggers.events import lambda_record
+from trinamo.world import Random
 
 RETRY_MIN_S: Final = 0.05
 RETRY_MAX_S: Final = 10.0
@@ -177,7 +178,7 @@ class Invoker:
         has_raised = False
         self.stuck.pop(shard_id, None)
         try:
-            reply = await self._function(lambda_event(records, stream_arn), self._request_id())
+            reply = await self._function(lambda_event(records, stream_arn), new_request_id(self._context.random))
         except NotInvoked as failure:
             delivery.not_invoked()
             has_loaded = not isinstance(failure, NotLoaded)
@@ -227,7 +228,7 @@ class Invoker:
         """Call the function with one discarded record, and forget that record unless this raises `FunctionFailed`."""
         self.statistics.calls += 1
         try:
-            reply = await self._function(lambda_event([kept.record], kept.stream_arn), self._request_id())
+            reply = await self._function(lambda_event([kept.record], kept.stream_arn), new_request_id(self._context.random))
             if (
                 self._mapping.report_failures
                 and read_reply(reply, [sequence_number(kept.record)]) is not None
@@ -286,7 +287,7 @@ class Invoker:
             condition=discarded.condition,
             reason=reason,
         )
-        request_id = self._request_id()
+        request_id = new_request_id(self._context.random)
         note = discarded_event(
             discarded,
             stream_arn=stream_arn,
@@ -320,9 +321,10 @@ class Invoker:
             return False
         return True
 
-    def _request_id(self) -> str:
-        digits = self._context.random.randbytes(16).hex()
-        return "-".join([digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]])
+
+def new_request_id(random: Random) -> str:
+    digits = random.randbytes(16).hex()
+    return "-".join([digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]])
 
 
 def _pause_s(failed_calls: int) -> float:

@@ -28,6 +28,7 @@ from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.triggers.backlogs import Backlogs
 from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED
+from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.discards import DiscardedRecords
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import Invoker, Statistics
@@ -347,6 +348,18 @@ class Trigger:
         return has_all_shards and all(
             each.idle_since >= generation or each.done_until >= before for each in healthy
         )
+
+    def _position(self, stream_arn: str, shard_id: str | None) -> str | None:
+        """Implements `Consumer.position`."""
+        if self._skips and not self._positioned.is_set():  # it will begin after the present records
+            return FINISHED
+        if self._stream is not None and self._stream.arn == stream_arn:
+            if shard_id is None:
+                return None
+            if (reader := self._readers.get(shard_id)) is not None:
+                batch = self._invoker.blockages.batches.get(shard_id)
+                return reader.unprocessed_from(None if batch is None else batch.delivery)
+        return self._context.checkpoints.known(self.name, shard_id or stream_arn)
 
     def _continue_from(self, statistics: Statistics, discarded: list[DiscardedRecords]) -> None:
         """Begin with a copy of the counts of an earlier trigger."""
@@ -675,3 +688,19 @@ def _is_open(shard: dict[str, Any]) -> bool:
 def call_before_stop(trigger: Trigger, callback: Callable[[], None]) -> None:
     """Call back once, when a trigger is stopped or cancelled. This is no method, because users see those of `Trigger`."""
     trigger._before_stop = callback
+
+
+def consumer_of(trigger: Trigger, account: str | None, region: str | None) -> Consumer | None:
+    """Return a trigger as a snapshot sees it, or None if it is stopped. This is no method either."""
+    if trigger._scope.cancel_called:
+        return None
+    return Consumer(
+        name=trigger.name,
+        table=trigger.table,
+        account=account,
+        region=region,
+        mapping=trigger.mapping,
+        position=trigger._position,
+        discards=trigger._invoker.discards,
+        blocked=trigger._invoker.blockages.show(),
+    )

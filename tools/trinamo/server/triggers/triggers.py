@@ -26,13 +26,14 @@ from trinamo.base.text import decode_text, printable
 from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller, current_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.discards import DiscardedRecords
 from trinamo.server.triggers.draining import ADVANCE_RISK, COPY_RISK, drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
 from trinamo.server.triggers.invoker import Statistics
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
-from trinamo.server.triggers.trigger import Trigger
+from trinamo.server.triggers.trigger import Trigger, consumer_of
 from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
 from trinamo.triggers.members import SCHEMES
 
@@ -130,6 +131,16 @@ class Triggers:
     def is_idle(self) -> bool:
         """Whether all triggers only wait for new records."""
         return all(trigger.is_idle for trigger in self._places)
+
+    @property
+    def has_started(self) -> bool:
+        """Whether this process runs triggers. With `--processes`, only one does so if the command line has any."""
+        return self._nursery is not None
+
+    def consumers(self) -> list[Consumer]:
+        """Return the triggers that are not stopped."""
+        found = (consumer_of(each, at.get("account"), at.get("region")) for each, at in self._places.items())
+        return [each for each in found if each is not None]
 
     async def run(self, specs: Sequence[TriggerSpec] = ()) -> None:
         """Run the triggers of `specs` and those that are added later, until cancelled."""

@@ -19,10 +19,12 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.calls import call
 from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED, Ask
+from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.discards import RECORDS_MAX, SIZE_MAX, DiscardedRecords
-from trinamo.server.triggers.trigger import Trigger
+from trinamo.server.triggers.invoker import new_request_id
+from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.triggers import Triggers
-from trinamo.triggers.delivery import AT, Discarded, Record, sequence_number
+from trinamo.triggers.delivery import AT, Discarded, Record
 from trinamo.triggers.events import discarded_event, lambda_record
 
 CONDITION: Final = "UnprocessedAtSnapshot"
@@ -39,12 +41,14 @@ class UnprocessedRecords:
     def __init__(
         self,
         triggers: Triggers,
+        context: TriggerContext,
         past_barrier: Callable[[], Handle],
         sender: tuple[str, str],
         *,
         declared: bool,
     ) -> None:
         self._triggers = triggers
+        self._context = context
         self._past_barrier = past_barrier
         self._sender = sender
         self._declared = declared
@@ -53,22 +57,22 @@ class UnprocessedRecords:
     async def _find(self, request: dict[str, Any]) -> Tree:
         """Return the triggers of the `tables` that are `behind`. Each has its `batches`, or None if it cannot keep them."""
         behind = []
-        for trigger, place in list(self._triggers._places.items()):
-            if trigger._scope.cancel_called:
-                continue
-            sender = place.get("account") or self._sender[0], place.get("region") or self._sender[1]
+        for trigger in self._triggers.consumers():
+            sender = trigger.account or self._sender[0], trigger.region or self._sender[1]
             ask = partial(self._ask, sender)
             try:
-                batches = await _collect(trigger, ask, set(request["tables"]), keeps=request["keeps"])
+                batches = await _collect(
+                    trigger, self._context, ask, set(request["tables"]), keeps=request["keeps"]
+                )
             except ApiError as error:
                 raise Unroutable(
                     f"the stream of the trigger {trigger.name} cannot be read: {error}"
                 ) from error
             if batches != []:
-                blocked = list(map(blockage_text, trigger._invoker.blockages.show()))
-                identity = {"name": trigger.name, "account": place.get("account")}
+                blocked = list(map(blockage_text, trigger.blocked))
+                identity = {"name": trigger.name, "account": trigger.account}
                 behind.append(identity | {"batches": batches, "blocked": blocked})
-        return {"behind": behind, "declared": self._declared, "running": self._triggers._nursery is not None}
+        return {"behind": behind, "declared": self._declared, "running": self._triggers.has_started}
 
     async def _ask(
         self, sender: tuple[str, str], operation: str, parameters: dict[str, Any]
@@ -77,12 +81,12 @@ class UnprocessedRecords:
 
     async def _give_back(self, request: dict[str, Any]) -> int:
         """Add a `batch` to the discarded records of its trigger. Return their number, or 0 if the trigger is not here."""
-        for trigger, place in list(self._triggers._places.items()):
-            if (trigger.name, place.get("account")) == (request["trigger"], request["account"]):
+        for trigger in self._triggers.consumers():
+            if (trigger.name, trigger.account) == (request["trigger"], request["account"]):
                 note, records = orjson.loads(request["batch"])
-                trigger._invoker.discards.add(DiscardedRecords(note, tuple(records), None))
+                trigger.discards.add(DiscardedRecords(note, tuple(records), None))
                 try:
-                    await trigger._invoker.discards.save()
+                    await trigger.discards.save()
                 except ApiError as error:
                     raise BadControlRequest(
                         f"the tables were restored, but not the unprocessed records of the trigger {trigger.name}, "
@@ -92,11 +96,13 @@ class UnprocessedRecords:
         return 0
 
 
-async def _collect(trigger: Trigger, ask: Ask, tables: Container[str], *, keeps: bool) -> list[bytes] | None:
+async def _collect(
+    trigger: Consumer, context: TriggerContext, ask: Ask, tables: Container[str], *, keeps: bool
+) -> list[bytes] | None:
     """Return a trigger's unprocessed records as batches of JSON, or None if they exceed what it `keeps`."""
     batches: list[bytes] = []
     count = size = 0
-    async with aclosing(_pages(trigger, ask, tables)) as pages:
+    async with aclosing(_pages(trigger, context, ask, tables)) as pages:
         async for stream_arn, shard_id, page in pages:
             records = tuple(each for each in page if trigger.mapping.matches(lambda_record(each, stream_arn)))
             if not records:
@@ -107,8 +113,8 @@ async def _collect(trigger: Trigger, ask: Ask, tables: Container[str], *, keeps:
                 shard_id=shard_id,
                 function=trigger.name,
                 called=False,
-                request_id=trigger._invoker._request_id(),
-                now_s=trigger._context.wall(),
+                request_id=new_request_id(context.random),
+                now_s=context.wall(),
             )
             batches.append(orjson.dumps([note, records]))
             count += len(records)
@@ -119,12 +125,9 @@ async def _collect(trigger: Trigger, ask: Ask, tables: Container[str], *, keeps:
 
 
 async def _pages(
-    trigger: Trigger, ask: Ask, tables: Container[str]
+    trigger: Consumer, context: TriggerContext, ask: Ask, tables: Container[str]
 ) -> AsyncGenerator[tuple[str, str, list[Record]]]:
     """Yield the records after the trigger's position in each shard, parents first. `tables` are the IDs of those to look at."""
-    if trigger._skips and not trigger._positioned.is_set():  # it will begin after the present records
-        return
-    context = trigger._context
     if context.wait_for_stream is not None:
         await context.wait_for_stream(trigger.table)
     try:
@@ -135,12 +138,11 @@ async def _pages(
         return
     for stream in sorted(streams, key=lambda each: each["StreamLabel"]):
         arn = stream["StreamArn"]
-        is_read = trigger._stream is not None and trigger._stream.arn == arn
-        is_finished = not is_read and _checkpoint(trigger, arn) == FINISHED
-        if is_finished or context.table_id_of(trigger.table, arn) not in tables:
+        table_id = context.table_id_of(trigger.table, arn, account=trigger.account, region=trigger.region)
+        if table_id not in tables or trigger.position(arn, None) == FINISHED:
             continue
         for shard_id in await _shard_ids(ask, arn):
-            if (position := _position(trigger, shard_id, is_read=is_read)) == FINISHED:
+            if (position := trigger.position(arn, shard_id)) == FINISHED:
                 continue
             iterator = await _iterator(ask, {"StreamArn": arn, "ShardId": shard_id}, position)
             while (page := await ask("GetRecords", {"ShardIterator": iterator}))["Records"]:
@@ -158,25 +160,6 @@ async def _shard_ids(ask: Ask, stream_arn: str) -> list[str]:
         if "LastEvaluatedShardId" not in found:
             return ids
         after = {"ExclusiveStartShardId": found["LastEvaluatedShardId"]}
-
-
-def _position(trigger: Trigger, shard_id: str, *, is_read: bool) -> str | None:
-    """Return where the unprocessed records of a shard begin, in the form of a checkpoint."""
-    reader = trigger._readers.get(shard_id) if is_read else None
-    if reader is None:
-        return _checkpoint(trigger, shard_id)
-    if reader.finished:
-        return FINISHED
-    if (batch := trigger._invoker.blockages.batches.get(shard_id)) is not None:
-        pending = batch.delivery.pending
-        return batch.delivery.done if pending is None else AT + pending
-    waiting = reader._delivering or reader._batch
-    return AT + sequence_number(waiting[0]) if waiting else reader._at
-
-
-def _checkpoint(trigger: Trigger, shard_or_stream: str) -> str | None:
-    """`Checkpoints.read` may send a request, which would be held back."""
-    return trigger._context.checkpoints._checkpoints.get((trigger.name, shard_or_stream))
 
 
 async def _iterator(ask: Ask, shard: dict[str, str], position: str | None) -> str | None:

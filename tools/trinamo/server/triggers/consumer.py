@@ -1,0 +1,26 @@
+"""What a snapshot needs to know of a trigger."""
+
+from collections.abc import Callable, Sequence
+
+import attrs
+
+from trinamo.base import Tree
+from trinamo.server.triggers.discards import Discards
+from trinamo.triggers import EventSourceMapping
+
+
+@attrs.frozen(kw_only=True)
+class Consumer:
+    """A trigger as a consumer of its table's streams. `account` and `region` are None if it names none."""
+
+    name: str
+    table: str
+    account: str | None
+    region: str | None
+    mapping: EventSourceMapping
+    position: Callable[[str, str | None], str | None]
+    """Gets a stream's ARN, and a shard's ID or None for the whole stream. Returns where the unprocessed records begin, in the
+    form of a checkpoint. It sends no request."""
+    discards: Discards
+    blocked: Sequence[Tree] = ()
+    """As from `Blockages.show`."""
