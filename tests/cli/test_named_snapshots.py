@@ -202,3 +202,24 @@ def test_a_restore_loses_neither_unprocessed_records_nor_a_backup(start, tmp_pat
         kept = [json.loads(line)["record"] for line in output_of("triggers", "discarded", words[2])]
         assert kept[-1]["dynamodb"]["Keys"] == {"id": {"S": "c"}}
         assert len(output_of("backup", "list")) == 1
+
+
+def remedy_of(error, server):
+    """Return the arguments of the command in an error."""
+    [_, *words] = shlex.split(error.split("`")[1])
+    assert words[-2:] == ["--endpoint", server.url]
+    return words
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
+def test_a_trigger_of_an_earlier_start_counts_until_it_is_forgotten(start, tmp_path, monkeypatch, flags):
+    monkeypatch.chdir(tmp_path)
+    with start(*blockable_project(), *flags) as server:
+        block(server)
+    with start(*flags) as server:
+        [id_] = output_of("snapshot")
+        forget = remedy_of(error_of("snapshot", "before", status=1), server)
+        output_of(*forget)
+        assert output_of("snapshot", "before") == ["before"]
+        assert "start the server with it again" in run_in_process("restore", id_).stderr

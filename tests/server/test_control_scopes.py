@@ -76,6 +76,7 @@ ROUTES = {
     "POST triggers/skip": Entry(OWN, "triggers/skip", {"trigger": "none", "record": "1"}, status=400),
     "GET triggers/discarded": Entry(OWN, "triggers/discarded?trigger=t"),
     "POST triggers/replay": Entry(OWN, "triggers/replay", {"trigger": "t"}),
+    "POST triggers/forget": Entry(WHOLE, "triggers/forget", {"trigger": "none"}, status=400),
     "POST snapshot": Entry(OWN, "snapshot", {"account": OWNER}),
     "GET snapshot": Entry(OWN, "snapshot", shows=True),
     "POST restore": Entry(OWN, "restore", {"id": "SNAPSHOT"}),

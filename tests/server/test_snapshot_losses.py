@@ -11,8 +11,9 @@ from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_routes import Signer
 from trinamo.lsm.row_memory import ROW_MEMORY, RowMemory
 from trinamo.server.triggers import unprocessed
+from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.supervisor.tables import table_copies
-from trinamo.triggers import mapping_of
+from trinamo.triggers import EventSourceMapping, mapping_of
 
 ANN = "111111111111"
 
@@ -75,6 +76,65 @@ async def test_a_snapshot_is_refused_if_it_cannot_keep_all_records(autojump_cloc
         await blocked(user, run)
         with pytest.raises(BadControlRequest, match="more unprocessed records than a snapshot can keep"):
             await run.perform("POST", "snapshot", {})
+
+
+def declaring(handler, name="follow", **settings):
+    """Return the triggers of a command line."""
+    return (TriggerSpec("tab", handler.handle, mapping_of(batch_size=1, **settings), name=name),)
+
+
+async def run_once(data, triggers, **items):
+    async with running(data=data, partitions=1, triggers=triggers) as (user, _):
+        await user.create(**STREAM)
+        await user.write(**items)
+        await user.cluster.triggers.catch_up()
+
+
+@pytest.mark.parametrize("done", [{}, {"done": "1"}], ids=["no checkpoint", "checkpoint"])
+async def test_a_snapshot_loses_no_record_of_a_trigger_that_is_not_running(autojump_clock, tmp_path, done):
+    handler = Handler()
+    await run_once(tmp_path, declaring(handler), **done, bad="1")
+    async with running(data=tmp_path) as (user, run):
+        await user.write(later="1")
+        with pytest.raises(BadControlRequest, match=r"trigger follow has unprocessed records.*not running"):
+            await run.perform("POST", "snapshot", {"name": "before"})
+        restored = await run.perform("POST", "restore", await run.perform("POST", "snapshot", {}))
+        assert restored["replayable"] == [{"trigger": "follow", "account": None, "records": 2, "stopped": True}]
+    handler.fails = False
+    async with running(data=tmp_path, triggers=declaring(handler)) as (user, run):
+        await user.cluster.triggers.catch_up()
+        await run.perform("POST", "triggers/replay", {"trigger": "follow"})
+    assert handler.got == [*done, "bad", "later"]
+
+
+async def test_a_stopped_trigger_without_records_of_its_own_refuses_no_snapshot(autojump_clock, tmp_path):
+    wanted = {"dynamodb": {"Keys": {"pk": {"S": ["done"]}}}}
+    disabled = TriggerSpec("tab", Handler().handle, EventSourceMapping(enabled=False), name="off")
+    await run_once(tmp_path, (*declaring(Handler(), filters=[wanted]), disabled), done="1")
+    async with running(data=tmp_path) as (user, run):
+        await user.create("other", **STREAM)
+        await user.write("other", done="1")
+        await user.write(filtered="1")
+        await run.perform("POST", "snapshot", {"name": "before"})
+        await user.write(done="2")
+        with pytest.raises(BadControlRequest, match="trigger follow has unprocessed records"):
+            await run.perform("POST", "snapshot", {"name": "after"})
+
+
+async def test_a_forgotten_trigger_refuses_no_snapshot_and_can_still_return(autojump_clock, tmp_path):
+    handler = Handler()
+    await run_once(tmp_path, declaring(handler), done="1")
+    async with running(data=tmp_path, triggers=declaring(Handler(), "renamed")) as (user, run):
+        await user.write(later="1")
+        with pytest.raises(BadControlRequest, match="`trinamo triggers forget follow`"):
+            await run.perform("POST", "snapshot", {"name": "before"})
+        with pytest.raises(BadControlRequest, match="no trigger 'renamed' of an earlier start is stopped"):
+            await run.perform("POST", "triggers/forget", {"trigger": "renamed"})
+        await run.perform("POST", "triggers/forget", {"trigger": "follow"})
+        await run.perform("POST", "snapshot", {"name": "before"})
+    async with running(data=tmp_path, triggers=declaring(handler)) as (user, _):
+        await user.cluster.triggers.catch_up()
+    assert handler.got == ["done", "later"]
 
 
 @pytest.mark.slow

@@ -1,5 +1,6 @@
 """The commands that messages tell a user to paste. Each names its server, because the default one may be another project's."""
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -53,6 +54,12 @@ class ServerCommands:
     def _line(self, *words: str) -> str:
         keys = {"AWS_ACCESS_KEY_ID": self.account, "AWS_SECRET_ACCESS_KEY": "any"} if self.account else None
         return command_line(words, keys)
+
+
+def with_endpoint(message: str, url: str) -> str:
+    """Complete the commands in a server's message. The server does not know by which URL the user reaches it."""
+    option = command_line(["--endpoint", url])
+    return re.sub(r"(`trinamo [^`]*?)(?= -- |`)", lambda command: f"{command[1]} {option}", message)
 
 
 def reset_advice(url: str, purpose: str) -> str:

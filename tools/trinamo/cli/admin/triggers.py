@@ -90,7 +90,7 @@ def _request(verb: str, url: str, token: str | None, **members: str | None) -> A
     url, token = given_in_group("url", url), given_in_group("token", token)
     body = {name: value for name, value in members.items() if value is not None}
     method = "GET" if verb == "discarded" else "POST"
-    work = "the bisection" if verb == "bisect" else f"the {verb}"
+    work = {"bisect": "the bisection", "forget": "the change"}.get(verb, f"the {verb}")
     return control_request(url, token, method, f"triggers/{verb}", body, seconds_max=None, work=work)
 
 
@@ -169,3 +169,16 @@ def replay(trigger: str, account: str | None, url: str, token: str | None) -> No
             )
         )
     click.echo(f"Replayed {replayed:,} {'record' if replayed == 1 else 'records'}.")
+
+
+@triggers.command(epilog=examples("trinamo triggers forget orders-Totals"))
+@click.argument("trigger")
+@cluster_options
+def forget(trigger: str, url: str, token: str | None) -> None:
+    """Let snapshots ignore TRIGGER, which is gone for good.
+
+    A data directory remembers the triggers of earlier starts, so that a snapshot loses none of their records. If a later
+    start has TRIGGER again, it continues at its checkpoints.
+    """
+    _request("forget", url, token, trigger=trigger)
+    tell_terminal(f"Snapshots now ignore the trigger {trigger}.")

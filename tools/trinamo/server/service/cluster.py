@@ -55,7 +55,7 @@ from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 from trinamo.server.service.engine import ServiceEngine
 from trinamo.server.service.open_work import OpenWork
-from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.checkpoints import CHECKPOINT_TABLE, Checkpoints
 from trinamo.server.triggers.first_process import run_in_first_process
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import RemoteStreams, TriggerContext
@@ -166,6 +166,7 @@ class Cluster:
             trigger_context,
             lambda: live_node(self).handle,
             (self.account, config.region),
+            lambda: any(each.is_visible for each in self.records_of(CHECKPOINT_TABLE, None, None)),
             declared=bool(config.triggers),
         ).functions
         self.functions |= {

@@ -6,12 +6,12 @@ data directory.
 Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start TABLE".
 All sequence numbers have the same length, and "finished" sorts after them, so a checkpoint always increases as a string.
 The item "group NAME" | "names" has the `record` of a group of triggers, as JSON (`stored_names`).
-The table also has the triggers' discarded records (`discards`).
+The table also has the triggers' discarded records (`discards`), and their `declarations`.
 """
 
 import itertools
 import re
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 import attrs
@@ -20,6 +20,7 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.triggers.declarations import DECLARED, Declaration, Source
 from trinamo.server.triggers.stored_names import GroupRecord, assign, earliest, fingerprint_of
 from trinamo.triggers import EventSourceMapping, StartingPosition
 
@@ -35,6 +36,7 @@ _log = Logger("trinamo.node")
 class _Group:
     name: str
     unnumbered: str
+    source: Source | None
     triggers: dict[str, EventSourceMapping] = attrs.Factory(dict)
     stored_names: Mapping[str, str] = attrs.Factory(dict)
     record: GroupRecord | None = None
@@ -45,6 +47,14 @@ class _Group:
     def assign(self, earlier: GroupRecord | None) -> tuple[dict[str, str], GroupRecord]:
         fingerprints = {name: fingerprint_of(mapping) for name, mapping in self.triggers.items()}
         return assign(self.name, fingerprints, earlier)
+
+    def declarations(self) -> Iterator[Declaration]:
+        """Yield those of the triggers that run. Only valid once the stored names are chosen."""
+        for name, mapping in self.triggers.items():
+            if mapping.enabled and self.source is not None:
+                filters = [each.text for each in mapping.filters]
+                is_latest = mapping.starting_position is StartingPosition.LATEST
+                yield Declaration(name, self.stored_names[name], self.source, filters, is_latest)
 
 
 class Checkpoints:
@@ -66,11 +76,18 @@ class Checkpoints:
     def is_stored(self) -> bool:
         return self._ask is not None
 
-    def declare(self, trigger: str, mapping: EventSourceMapping, group: str, unnumbered: str) -> None:
+    def declare(
+        self, trigger: str, mapping: EventSourceMapping, group: str, unnumbered: str, source: Source | None = None
+    ) -> None:
         """Let a trigger find its stored checkpoints by its settings, whichever name it has now."""
         found = next((each for each in self._groups.values() if each.name == group), None)
-        self._groups[trigger] = found or _Group(group, unnumbered)
+        self._groups[trigger] = found or _Group(group, unnumbered, source)
         self._groups[trigger].triggers[trigger] = mapping
+
+    def name_in_table(self, trigger: str) -> str:
+        """Return a trigger's stored name, or its own until that is chosen."""
+        group = self._groups.get(trigger)
+        return trigger if group is None else group.stored_names.get(trigger, trigger)
 
     def hide(self, url: str, name: str) -> None:
         """Replace a URL in the stored names before their next use. Up to 0.18.0 they had its query, for every client to read."""
@@ -154,6 +171,17 @@ class Checkpoints:
         else:
             await self._write(self._ask, "PutItem", {"Item": item | {"json": {"S": part}}})
 
+    async def read_declarations(self) -> list[Declaration]:
+        """Return those of this start and of earlier ones. It writes nothing. Raises `ApiError`."""
+        assert self._ask is not None
+        found = await self._query(self._ask, DECLARED, "json", creates_table=False)
+        return [Declaration.from_json(each) for each in found.values()]
+
+    async def delete_declaration(self, declaration: Declaration) -> None:
+        """The trigger's checkpoints stay. Raises `ApiError`."""
+        assert self._ask is not None
+        await self._write(self._ask, "DeleteItem", {"Key": declaration.key()})
+
     async def _save(self, trigger: str, shard: str, at: str) -> bool:
         if self._ask is None:
             return True
@@ -204,6 +232,9 @@ class Checkpoints:
                 group.stored_names, group.record = group.assign(orjson.loads(found["Item"]["record"]["S"]))
             else:
                 group.stored_names, group.record = await self._adopt_numbered(ask, group)
+        for declaration in group.declarations():
+            item = declaration.key() | {"json": {"S": declaration.as_json()}}
+            await self._write(ask, "PutItem", {"Item": item})
         item = key | {"record": {"S": orjson.dumps(group.record).decode()}}
         await self._write(ask, "PutItem", {"Item": item})
         group.is_saved = True
@@ -258,7 +289,9 @@ class Checkpoints:
             self._checkpoints[trigger, shard] = at
         self._loaded.add(trigger)
 
-    async def _query(self, ask: Ask, stored_name: str, attribute: str = "at") -> dict[str, str]:
+    async def _query(
+        self, ask: Ask, stored_name: str, attribute: str = "at", *, creates_table: bool = True
+    ) -> dict[str, str]:
         """Return an attribute of the items under a name, by sort key."""
         found: dict[str, str] = {}
         request: dict[str, Any] = {
@@ -274,6 +307,8 @@ class Checkpoints:
             except ApiError as error:
                 if error.code != "ResourceNotFoundException":
                     raise
+                if not creates_table:
+                    return {}
                 await self._create_table(ask)
                 continue
             found |= {item["shard"]["S"]: item[attribute]["S"] for item in answer["Items"]}

@@ -14,6 +14,7 @@ class Consumer:
     """A trigger as a consumer of its table's streams. `account` and `region` are None if it names none."""
 
     name: str
+    stored_name: str
     table: str
     account: str | None
     region: str | None
@@ -24,3 +25,8 @@ class Consumer:
     discards: Discards
     blocked: Sequence[Tree] = ()
     """As from `Blockages.show`."""
+
+    @property
+    def identity(self) -> tuple[str, str | None]:
+        """Unlike the name, this stays the same from one start to the next. Sandboxes differ only in their accounts."""
+        return self.stored_name, self.account

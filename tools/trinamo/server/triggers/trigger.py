@@ -696,6 +696,7 @@ def consumer_of(trigger: Trigger, account: str | None, region: str | None) -> Co
         return None
     return Consumer(
         name=trigger.name,
+        stored_name=trigger._context.checkpoints.name_in_table(trigger.name),
         table=trigger.table,
         account=account,
         region=region,

@@ -27,6 +27,7 @@ from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller, current_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.consumer import Consumer
+from trinamo.server.triggers.declarations import Source
 from trinamo.server.triggers.discards import DiscardedRecords
 from trinamo.server.triggers.draining import ADVANCE_RISK, COPY_RISK, drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
@@ -149,7 +150,8 @@ class Triggers:
             self._local.clear()  # their processes have ended with an earlier nursery
             for spec in specs:
                 name = spec.effective_name
-                self._context.checkpoints.declare(name, spec.mapping, spec.group, spec.unnumbered or name)
+                source, unnumbered = Source(spec.table, spec.account, spec.region), spec.unnumbered or name
+                self._context.checkpoints.declare(name, spec.mapping, spec.group, unnumbered, source)
             for spec in specs:
                 self._permanent.add(self._add_declared(spec, nursery).name)
             await trio.sleep_forever()

@@ -4,8 +4,8 @@ A restored table has a new stream. So the restore of an unnamed snapshot gives t
 They are read while requests are held back, so a function cannot write meanwhile. A call in progress counts as unprocessed.
 """
 
-from collections.abc import AsyncGenerator, Callable, Container
-from contextlib import aclosing
+from collections.abc import AsyncGenerator, Callable, Container, Iterable, Iterator
+from contextlib import aclosing, contextmanager
 from functools import partial
 from typing import Any, Final
 
@@ -17,12 +17,12 @@ from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.calls import call
-from trinamo.server.triggers.blockages import blockage_text
 from trinamo.server.triggers.checkpoints import FINISHED, Ask
 from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.discards import RECORDS_MAX, SIZE_MAX, DiscardedRecords
 from trinamo.server.triggers.invoker import new_request_id
 from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.stopped import StoppedTriggers
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.triggers.delivery import AT, Discarded, Record
 from trinamo.triggers.events import discarded_event, lambda_record
@@ -33,9 +33,10 @@ _INVALID_POSITION: Final = ("TrimmedDataAccessException", "ValidationException")
 
 
 class UnprocessedRecords:
-    """The steps of one process, in `functions`.
+    """The steps of one process, in `functions`. Those for `stopped` triggers are performed by only one process.
 
     `past_barrier` answers requests while others are held back. `sender` is the account and the Region of the triggers that name none.
+    `has_checkpoints` tells whether the table of the checkpoints exists.
     """
 
     def __init__(
@@ -44,6 +45,7 @@ class UnprocessedRecords:
         context: TriggerContext,
         past_barrier: Callable[[], Handle],
         sender: tuple[str, str],
+        has_checkpoints: Callable[[], bool],
         *,
         declared: bool,
     ) -> None:
@@ -51,28 +53,54 @@ class UnprocessedRecords:
         self._context = context
         self._past_barrier = past_barrier
         self._sender = sender
+        self._has_checkpoints = has_checkpoints
         self._declared = declared
-        self.functions = {"find unprocessed": self._find, "give back unprocessed": self._give_back}
+        self.functions = {
+            "find unprocessed": self._find,
+            "find unprocessed of stopped": self._find_of_stopped,
+            "give back unprocessed": self._give_back,
+            "give back to stopped": self._give_back_to_stopped,
+            "forget stopped": self._forget,
+        }
 
     async def _find(self, request: dict[str, Any]) -> Tree:
-        """Return the triggers of the `tables` that are `behind`. Each has its `batches`, or None if it cannot keep them."""
-        behind = []
-        for trigger in self._triggers.consumers():
+        """Return the identities of the `running` triggers, and those of the `tables` that are `behind`."""
+        running = self._triggers.consumers()
+        return {
+            "behind": await self._behind(running, request),
+            "running": [each.identity for each in running],
+            "declared": self._declared,
+            "started": self._triggers.has_started,
+        }
+
+    async def _find_of_stopped(self, request: dict[str, Any]) -> list[Tree]:
+        if not request["tables"] or not self._may_have_stopped():
+            return []
+        try:
+            stopped = await StoppedTriggers(partial(self._ask, self._sender), request["running"]).consumers()
+        except ApiError as error:
+            raise Unroutable(f"the checkpoints of triggers cannot be read: {error}") from error
+        return [each | {"stopped": True} for each in await self._behind(stopped, request)]
+
+    def _may_have_stopped(self) -> bool:
+        return self._context.checkpoints.is_stored and self._has_checkpoints()
+
+    async def _behind(self, triggers: Iterable[Consumer], request: dict[str, Any]) -> list[Tree]:
+        """Each trigger of the result has its `batches`, or None if the snapshot cannot keep them."""
+        behind, tables = [], set(request["tables"])
+        for trigger in triggers if tables else ():
             sender = trigger.account or self._sender[0], trigger.region or self._sender[1]
             ask = partial(self._ask, sender)
             try:
-                batches = await _collect(
-                    trigger, self._context, ask, set(request["tables"]), keeps=request["keeps"]
-                )
+                batches = await _collect(trigger, self._context, ask, tables, keeps=request["keeps"])
             except ApiError as error:
                 raise Unroutable(
                     f"the stream of the trigger {trigger.name} cannot be read: {error}"
                 ) from error
             if batches != []:
-                blocked = list(map(blockage_text, trigger.blocked))
-                identity = {"name": trigger.name, "account": trigger.account}
-                behind.append(identity | {"batches": batches, "blocked": blocked})
-        return {"behind": behind, "declared": self._declared, "running": self._triggers.has_started}
+                names = {"name": trigger.name, "stored_name": trigger.stored_name, "account": trigger.account}
+                behind.append(names | {"batches": batches, "blocked": trigger.blocked})
+        return behind
 
     async def _ask(
         self, sender: tuple[str, str], operation: str, parameters: dict[str, Any]
@@ -80,20 +108,50 @@ class UnprocessedRecords:
         return await call(self._past_barrier(), operation, parameters, sender)
 
     async def _give_back(self, request: dict[str, Any]) -> int:
-        """Add a `batch` to the discarded records of its trigger. Return their number, or 0 if the trigger is not here."""
-        for trigger in self._triggers.consumers():
-            if (trigger.name, trigger.account) == (request["trigger"], request["account"]):
-                note, records = orjson.loads(request["batch"])
-                trigger.discards.add(DiscardedRecords(note, tuple(records), None))
-                try:
-                    await trigger.discards.save()
-                except ApiError as error:
-                    raise BadControlRequest(
-                        f"the tables were restored, but not the unprocessed records of the trigger {trigger.name}, "
-                        f"so restore the snapshot again: {error}"
-                    ) from error
-                return len(records)
+        """Add a `batch` to the discarded records of its `trigger`. Return their number, or 0 if the trigger is not here."""
+        with _after_restore(request["name"]):
+            for trigger in self._triggers.consumers():
+                if trigger.identity == tuple(request["trigger"]):
+                    return await _discard(trigger, request["batch"])
         return 0
+
+    async def _give_back_to_stopped(self, request: dict[str, Any]) -> int:
+        """Do what `_give_back` does, for a trigger that no process runs."""
+        if not self._may_have_stopped():
+            return 0
+        with _after_restore(request["name"]):
+            for trigger in await StoppedTriggers(self._context.ask, ()).consumers():
+                if trigger.identity == tuple(request["trigger"]):
+                    await trigger.discards.load()
+                    return await _discard(trigger, request["batch"])
+        return 0
+
+    async def _forget(self, request: dict[str, Any]) -> bool:
+        """Return whether a stopped trigger had the `name`."""
+        if not self._may_have_stopped():
+            return False
+        try:
+            return await StoppedTriggers(self._context.ask, request["running"]).forget(request["name"])
+        except ApiError as error:
+            raise BadControlRequest(f"the trigger may not be forgotten, so try again: {error}") from error
+
+
+async def _discard(trigger: Consumer, batch: bytes) -> int:
+    note, records = orjson.loads(batch)
+    trigger.discards.add(DiscardedRecords(note, tuple(records), None))
+    await trigger.discards.save()
+    return len(records)
+
+
+@contextmanager
+def _after_restore(trigger: str) -> Iterator[None]:
+    try:
+        yield
+    except ApiError as error:
+        raise BadControlRequest(
+            f"the tables were restored, but not the unprocessed records of the trigger {trigger}, "
+            f"so restore the snapshot again: {error}"
+        ) from error
 
 
 async def _collect(
