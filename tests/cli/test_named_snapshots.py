@@ -8,7 +8,7 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from cli.conftest import use_server
-from cli.test_blocked_triggers import block, blockable_project
+from cli.test_blocked_triggers import block, blockable_project, put, taken
 from dynamodb.support import clients
 from dynamodb.support.server import serving, wait_until
 
@@ -223,3 +223,21 @@ def test_a_trigger_of_an_earlier_start_counts_until_it_is_forgotten(start, tmp_p
         output_of(*forget)
         assert output_of("snapshot", "before") == ["before"]
         assert "start the server with it again" in run_in_process("restore", id_).stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
+def test_the_commands_in_the_refusals_lead_past_each_failing_record(start, tmp_path, monkeypatch, flags):
+    monkeypatch.chdir(tmp_path)
+    with start(*blockable_project(), *flags) as server:
+        block(server)
+        put(server, "bad too")
+        skips = 0
+        for _ in range(10):
+            if (ended := run_in_process("snapshot", "before")).status == 0:
+                break
+            if "Stop the writers" not in ended.stderr:  # on a busy machine, the handler may need longer
+                words = remedy_of(ended.stderr, server)
+                output_of(*words)
+                skips += words[1] == "skip"
+        assert (names(), skips, sorted(taken())) == (["before"], 2, ["a", "c"])

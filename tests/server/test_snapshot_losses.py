@@ -70,6 +70,17 @@ async def test_a_named_snapshot_is_refused_until_the_trigger_has_caught_up(autoj
         assert await run.perform("POST", "restore", {"id": "before"}) == {}
 
 
+async def test_a_snapshot_succeeds_right_after_the_repair_of_a_handler(autojump_clock):
+    async with running() as (user, run):
+        handler, _ = await blocked(user, run)
+        await trio.sleep(60)  # until the pauses between its calls are long
+        with pytest.raises(BadControlRequest, match="a bug"):
+            await run.perform("POST", "snapshot", {"name": "before"})
+        handler.fails = False
+        await run.perform("POST", "snapshot", {"name": "before"})
+        assert sorted(handler.got) == ["bad", "behind", "child", "done"]
+
+
 async def test_a_snapshot_is_refused_if_it_cannot_keep_all_records(autojump_clock, monkeypatch):
     monkeypatch.setattr(unprocessed, "RECORDS_MAX", 2)
     async with running() as (user, run):

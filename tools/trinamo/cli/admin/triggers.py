@@ -49,17 +49,13 @@ def _state(trigger: Mapping[str, Any]) -> str:
 
 def _explain(name: str, account: str | None, blocked: Sequence[Mapping[str, Any]]) -> None:
     """Print what blocks each shard of a trigger, and the command for the next step."""
-    from trinamo.server.triggers.blockages import blockage_text
+    from trinamo.server.triggers.blockages import blockage_text, next_step
 
     for shard in blocked:
         click.echo(f"{printable(name)}: {blockage_text(shard)}")
-        if shard["record"]:
-            goal, words = "To skip it", ["skip", name, shard["record"]["eventID"]]
-        elif shard["invoked"]:
-            goal, words = "To find the record", ["bisect", name]
-        else:
-            continue
-        _suggest(goal, words, account)
+        if (step := next_step(name, shard)) is not None:
+            verb, arguments = step
+            _suggest("To skip it" if verb == "skip" else "To find the record", [verb, *arguments], account)
 
 
 def _list_discarded(trigger: Mapping[str, Any], account: str | None) -> None:

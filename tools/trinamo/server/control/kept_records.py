@@ -3,7 +3,7 @@
 A named snapshot keeps none, because the server may have other triggers by the time of its restore.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import NamedTuple
 
 from trinamo.base import Tree
@@ -13,7 +13,8 @@ from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, everywhere
-from trinamo.server.triggers.blockages import blockage_text
+from trinamo.server.control.quiescence import Places, finish_work
+from trinamo.server.triggers.blockages import blockage_text, next_step
 from trinamo.world.spool import Spool
 
 _log = Logger("trinamo.cluster")
@@ -29,6 +30,30 @@ class KeptRecords(NamedTuple):
     end: int
 
 
+class _Refused(BadControlRequest):
+    """`blocked` has the identities of the triggers whose records the snapshot cannot keep, and whose last call has failed."""
+
+    def __init__(self, behind: Sequence[Tree], *, is_named: bool) -> None:
+        super().__init__(f"the snapshot was not taken: {_refusal(behind[0], is_named=is_named)}")
+        self.blocked = [(each["stored_name"], each["account"]) for each in behind if each["blocked"]]
+
+
+async def after_triggers[T](cluster: LiveCluster, places: Places, take: Callable[[], Awaitable[T]]) -> T:
+    """Let the triggers catch up, and `take` a snapshot.
+
+    A failing batch waits many seconds for its next call. So it gets that call before a refusal, which may be outdated.
+    """
+    await finish_work(cluster, places)
+    try:
+        return await take()
+    except _Refused as refusal:
+        if not refusal.blocked:
+            raise
+        await everywhere(cluster, "retry blocked", triggers=refusal.blocked)
+    await finish_work(cluster, places)
+    return await take()
+
+
 async def keep_records(
     cluster: LiveCluster, table_ids: Sequence[str], spool: Spool, *, is_named: bool
 ) -> list[KeptRecords]:
@@ -39,10 +64,11 @@ async def keep_records(
     if is_down and cluster.processes is not None:
         raise BadControlRequest("the snapshot failed: the process that runs the triggers is down")
     stopped = await cluster.functions["find unprocessed of stopped"](request | {"running": _running(found)})
+    all_behind = [*(behind for each in found for behind in each["behind"]), *stopped]
+    if refused := [each for each in all_behind if each["batches"] is None]:
+        raise _Refused(refused, is_named=is_named)
     kept = []
-    for behind in [*(behind for each in found for behind in each["behind"]), *stopped]:
-        if behind["batches"] is None:
-            raise BadControlRequest(_refusal(behind, is_named=is_named))
+    for behind in all_behind:
         start = spool.end
         for batch in behind["batches"]:
             spool.append(batch)
@@ -58,17 +84,22 @@ def _refusal(behind: Tree, *, is_named: bool) -> str:
     records = "unprocessed records, which a named" if is_named else "more unprocessed records than a"
     problem = f"the trigger {behind['name']} has {records} snapshot {'cannot' if is_named else 'can'} keep"
     if behind.get("stopped"):
-        forget = ServerCommands(None).trinamo("triggers", "forget", arguments=[behind["name"]])
         return (
-            f"the snapshot was not taken: {problem}. It is not running, so start the server with it again. "
-            f"If it is gone for good, run `{forget}`"
+            f"{problem}. It is not running, so start the server with it again. "
+            f"If it is gone for good, run `{_command('forget', [behind['name']])}`"
         )
     if not behind["blocked"]:
-        return f"the snapshot was not taken: {problem}. Stop the writers, and try again when it has caught up"
-    return (
-        f"the snapshot was not taken: {problem}. Repair its handler, or run `trinamo triggers skip`. "
-        f"It is blocked because {blockage_text(behind['blocked'][0])}"
-    )
+        return f"{problem}. Stop the writers, and try again when it has caught up"
+    shard, remedy = behind["blocked"][0], "Repair its handler"
+    if (step := next_step(behind["name"], shard)) is not None:
+        goal = "skip the record" if shard["record"] else "find the record to skip"
+        remedy += f", or {goal} with `{_command(*step, account=behind['account'])}`"
+    return f"{problem}. {remedy}, and try again. It is blocked because {blockage_text(shard)}"
+
+
+def _command(verb: str, arguments: Sequence[str], account: str | None = None) -> str:
+    options = () if account is None else ("--account", account)
+    return ServerCommands(None).trinamo("triggers", verb, *options, arguments=arguments)
 
 
 async def give_back(cluster: LiveCluster, kept: Iterable[KeptRecords], spool: Spool) -> list[Tree]:

@@ -26,12 +26,12 @@ from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_for_copies
-from trinamo.server.control.kept_records import KeptRecords, give_back, keep_records
+from trinamo.server.control.kept_records import KeptRecords, after_triggers, give_back, keep_records
 from trinamo.server.control.kept_tables import KeptTables, likenesses_of
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere
 from trinamo.server.control.majority import on_majority
 from trinamo.server.control.named_snapshots import NamedSnapshots, is_named, no_snapshot
-from trinamo.server.control.quiescence import finish_work, work_ended
+from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.restore_room import RestoreRoom
 from trinamo.server.control.snapshot_file import Snapshot
 from trinamo.supervisor.tables.spare_renewal import renew_spares
@@ -127,8 +127,10 @@ class Snapshots:
 
         Raises `BadControlRequest`.
         """
-        # This is outside the lock, because it may wait for a function that takes a snapshot too.
-        await finish_work(self._cluster, [(account, region)])
+        # The wait is outside the lock, because it may be for a function that takes a snapshot too.
+        return await after_triggers(self._cluster, [(account, region)], partial(self._take, account, region))
+
+    async def _take(self, account: str | None, region: str | None) -> str:
         async with self._taking:
             if len(self._snapshots) >= SNAPSHOTS_MAX:
                 raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
@@ -138,7 +140,10 @@ class Snapshots:
 
     async def take_named(self, name: str, account: str | None = None, region: str | None = None) -> None:
         """Do what `take` does, and store the snapshot under a new name. Raises `BadControlRequest`."""
-        await finish_work(self._cluster, [(account, region)])
+        take = partial(self._take_named, name, account, region)
+        await after_triggers(self._cluster, [(account, region)], take)
+
+    async def _take_named(self, name: str, account: str | None, region: str | None) -> None:
         async with self._taking:
             await self.named.check_free(account, name)
             copy = partial(self._copy, account, region, is_named=True)

@@ -18,8 +18,10 @@ from trinamo.server.triggers.discards import record_summary, record_text
 from trinamo.server.triggers.shard_reader import Pause
 from trinamo.triggers import Delivery
 from trinamo.triggers.delivery import Record
+from trinamo.world import Clock
 
 SKIPPED_KEPT: Final = 100  # a request fetches its record at once
+RETRY_CHECK_S: Final = 0.05
 
 
 @attrs.frozen
@@ -50,6 +52,8 @@ class Batch:
     is_bisecting: bool = False
     to_skip: set[str] = attrs.Factory(set)
     """Event IDs. One stays until its skip is stored."""
+    calls_begun: int = 0
+    calls_ended: int = 0
 
     @property
     def is_narrowing(self) -> bool:
@@ -75,6 +79,15 @@ class Blockages:
     def show(self) -> list[Tree]:
         """Return the shards whose last call has failed, as JSON."""
         return [_shown(shard, each.failure) for shard, each in self.batches.items() if each.failure]
+
+    async def retry(self, clock: Clock) -> None:
+        """Return when each failing batch has had a call that began after this one, since its function may have been repaired."""
+        failing = {shard: (each, each.calls_begun) for shard, each in self.batches.items() if each.failure}
+        for batch, _ in failing.values():
+            batch.pause.end()
+        for shard, (batch, earlier_calls) in failing.items():
+            while self.batches.get(shard) is batch and batch.calls_ended <= earlier_calls:
+                await clock.sleep_until(clock.monotonic() + RETRY_CHECK_S)
 
     def end_skip(self, batch: Batch, record: Record, *, is_forwarded: bool) -> None:
         """Note that a record is skipped for good. It `is_forwarded` if the destination for failures has been told."""
@@ -152,3 +165,10 @@ def blockage_text(shown: Mapping[str, Any]) -> str:
     else:
         cause = f"a batch of {shown['records']:,} records fails"
     return printable(f"{cause}: {shown['error']}")
+
+
+def next_step(trigger: str, shown: Mapping[str, Any]) -> tuple[str, list[str]] | None:
+    """Return the verb and the arguments of `trinamo triggers` for an entry of `Blockages.show`, None if only a repair helps."""
+    if shown["record"]:
+        return "skip", [trigger, shown["record"]["eventID"]]
+    return ("bisect", [trigger]) if shown["invoked"] else None

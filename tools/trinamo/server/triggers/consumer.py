@@ -1,10 +1,10 @@
 """What a snapshot needs to know of a trigger."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 import attrs
 
-from trinamo.base import Tree
+from trinamo.server.triggers.blockages import Blockages
 from trinamo.server.triggers.discards import Discards
 from trinamo.triggers import EventSourceMapping
 
@@ -23,8 +23,7 @@ class Consumer:
     """Gets a stream's ARN, and a shard's ID or None for the whole stream. Returns where the unprocessed records begin, in the
     form of a checkpoint. It sends no request."""
     discards: Discards
-    blocked: Sequence[Tree] = ()
-    """As from `Blockages.show`."""
+    blockages: Blockages
 
     @property
     def identity(self) -> tuple[str, str | None]:

@@ -143,7 +143,9 @@ class Invoker:
                 batch.failure = None
                 await self._discard(discarded, stream_arn, shard_id, error)
             else:
+                batch.calls_begun += 1
                 error, discarded = await self._call(batch, stream_arn, shard_id)
+                batch.calls_ended += 1
                 if calls := max(delivery.calls, self._not_invoked.get(shard_id, 0)):
                     self.failed_calls[shard_id] = calls
                 else:

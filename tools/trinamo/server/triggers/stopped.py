@@ -5,6 +5,7 @@ Nothing shows whether such a trigger will return. So a snapshot counts its recor
 
 from collections.abc import Iterable, Sequence
 
+from trinamo.server.triggers.blockages import Blockages
 from trinamo.server.triggers.checkpoints import FINISHED, Ask, Checkpoints
 from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.declarations import Declaration
@@ -53,4 +54,5 @@ class StoppedTriggers:
             mapping=mapping_of(filters=declaration.filters),
             position=position,
             discards=Discards(stored_name, checkpoints),
+            blockages=Blockages(declaration.name),
         )

@@ -703,5 +703,5 @@ def consumer_of(trigger: Trigger, account: str | None, region: str | None) -> Co
         mapping=trigger.mapping,
         position=trigger._position,
         discards=trigger._invoker.discards,
-        blocked=trigger._invoker.blockages.show(),
+        blockages=trigger._invoker.blockages,
     )

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Any, Final
 
 import orjson
+import trio
 
 from trinamo.base import Tree
 from trinamo.cluster.router import Unroutable
@@ -23,7 +24,7 @@ from trinamo.server.triggers.discards import RECORDS_MAX, SIZE_MAX, DiscardedRec
 from trinamo.server.triggers.invoker import new_request_id
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.stopped import StoppedTriggers
-from trinamo.server.triggers.triggers import Triggers
+from trinamo.server.triggers.triggers import CATCH_UP_MAX_S, Triggers
 from trinamo.triggers.delivery import AT, Discarded, Record
 from trinamo.triggers.events import discarded_event, lambda_record
 
@@ -60,6 +61,7 @@ class UnprocessedRecords:
             "find unprocessed of stopped": self._find_of_stopped,
             "give back unprocessed": self._give_back,
             "give back to stopped": self._give_back_to_stopped,
+            "retry blocked": self._retry,
             "forget stopped": self._forget,
         }
 
@@ -99,13 +101,22 @@ class UnprocessedRecords:
                 ) from error
             if batches != []:
                 names = {"name": trigger.name, "stored_name": trigger.stored_name, "account": trigger.account}
-                behind.append(names | {"batches": batches, "blocked": trigger.blocked})
+                behind.append(names | {"batches": batches, "blocked": trigger.blockages.show()})
         return behind
 
     async def _ask(
         self, sender: tuple[str, str], operation: str, parameters: dict[str, Any]
     ) -> dict[str, Any]:
         return await call(self._past_barrier(), operation, parameters, sender)
+
+    async def _retry(self, request: dict[str, Any]) -> None:
+        """Let the `triggers` call their functions once more with each failing batch."""
+        clock, chosen = self._context.clock, set(map(tuple, request["triggers"]))
+        with clock.cancel_scope(clock.monotonic() + CATCH_UP_MAX_S):
+            async with trio.open_nursery() as nursery:
+                for trigger in self._triggers.consumers():
+                    if trigger.identity in chosen:
+                        nursery.start_soon(trigger.blockages.retry, clock)
 
     async def _give_back(self, request: dict[str, Any]) -> int:
         """Add a `batch` to the discarded records of its `trigger`. Return their number, or 0 if the trigger is not here."""
