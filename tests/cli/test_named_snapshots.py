@@ -241,3 +241,25 @@ def test_the_commands_in_the_refusals_lead_past_each_failing_record(start, tmp_p
                 output_of(*words)
                 skips += words[1] == "skip"
         assert (names(), skips, sorted(taken())) == (["before"], 2, ["a", "c"])
+
+
+@pytest.mark.slow
+def test_a_restore_that_cannot_fit_names_the_remedies_that_keep_its_snapshot(start, monkeypatch):
+    monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", "portable")
+    monkeypatch.setenv("TRINAMO_PORTABLE_MEMORY", "16MiB")
+    with start() as server:
+        fill("a")
+        for number in range(10):
+            output_of("item", "put", "orders", json.dumps({"id": str(number), "text": "x" * 320_000}))
+        [id_] = output_of("snapshot")
+        output_of("snapshot", "before")
+        output_of("item", "put", "orders", '{"id": "b"}')
+        unnamed, named = (error_of("restore", each, status=1) for each in (id_, "before"))
+        assert "needs a restart, which ends this snapshot" in unnamed
+        assert "trinamo reset" not in unnamed
+        assert "Start the server again with a higher TRINAMO_PORTABLE_MEMORY" in named
+        assert remedy_of(named, server)[0] == "reset"
+    monkeypatch.setenv("TRINAMO_PORTABLE_MEMORY", "64MiB")
+    with start():
+        output_of("restore", "before")
+        assert len(items()) == 11

@@ -14,6 +14,7 @@ from trinamo.cluster import TableRecord
 from trinamo.cluster.filling import NoSpace
 from trinamo.lsm.memory import portable_of
 from trinamo.lsm.memory_probe import exceeds_memory
+from trinamo.lsm.row_memory import VARIABLE as BUDGET_VARIABLE
 from trinamo.lsm.sorted_rows import ROW_OVERHEAD
 from trinamo.node.node import Node
 from trinamo.supervisor.tables.table_snapshots import SavedTable
@@ -33,11 +34,12 @@ class RestoreRoom:
     """
 
     def __init__(
-        self, node: Node, copies: Sequence[SavedTable], processes: int, directory: Path | None
+        self, node: Node, copies: Sequence[SavedTable], processes: int, directory: Path | None, *, is_named: bool
     ) -> None:
         self._node = node
         self._processes = processes
         self._directory = directory
+        self._is_named = is_named
         self._is_portable = portable_of(node.store.engine) is not None
         self._in_flight = 0.0
         self._copies = copies
@@ -71,16 +73,24 @@ class RestoreRoom:
             if self._in_flight:  # those batches may need less than they have reserved
                 deadline = clock.monotonic() + FREEING_MAX_S
             elif clock.monotonic() >= deadline:
-                raise NoSpace(
-                    f"its tables do not fit beside the present ones ({shortage}). Make room, or first run "
-                    "`trinamo reset`, which deletes all tables, backups and unnamed snapshots"
-                )
+                raise NoSpace(f"its tables do not fit beside the present ones {shortage}{self._reset_advice()}")
             await clock.sleep_until(clock.monotonic() + CHECK_S)
         self._in_flight += reserved
 
+    def _reset_advice(self) -> str:
+        if not self._is_named:  # a reset would delete this snapshot
+            return ""
+        return ". Or first run `trinamo reset`, which deletes all tables, backups and unnamed snapshots"
+
+    def _budget_advice(self) -> str:
+        if self._is_named and self._directory is not None:
+            return f"Start the server again with a higher {BUDGET_VARIABLE}, or delete tables or backups"
+        return f"Delete tables or backups. A higher {BUDGET_VARIABLE} needs a restart, which ends this snapshot"
+
     def _shortage(self, memory: float, disk: float) -> str | None:
+        """Return what is lacking, and how to get it."""
         if self._is_portable and memory and (described := exceeds_memory(int(memory))):
-            return f"with them, {described}"
+            return f"(with them, {described}). {self._budget_advice()}"
         shared = self._node.world.storage.disk
         if shared is None or self._directory is None or not disk:
             return None
@@ -91,5 +101,5 @@ class RestoreRoom:
         spare = shared.count_room() - kept // 2  # only a client's request may borrow from the kept space
         margin = min(self._size, kept)  # during a flush, a store's rows count twice
         if spare < disk + margin:
-            return f"the disk has {size_text(free)} left, and would be almost full"
+            return f"(the disk has {size_text(free)} left, and would be almost full). Make room on it"
         return None

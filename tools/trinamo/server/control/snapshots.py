@@ -240,7 +240,7 @@ class Snapshots:
             within = _within(node, account, region)
             if copies or not removal.is_done(node):
                 targets = partial(targets_replaced, node.view, within, snapshot.targets, clock.wall())
-                await self._replace(node, snapshot, copies, chosen, targets, attempted)
+                await self._replace(node, snapshot, copies, chosen, targets, attempted, is_named=is_named(id_))
             else:
                 with _after_commit():
                     await replace_targets(node.catalog, within, snapshot.targets, clock.wall())
@@ -271,6 +271,8 @@ class Snapshots:
         chosen: Chosen,
         targets: Callable[[Tables], CatalogChange],
         attempted: set[str],
+        *,
+        is_named: bool,
     ) -> None:
         """Make one attempt to replace the chosen tables, except for backups and for those that still equal their copies."""
         known = dict(snapshot.likenesses)
@@ -279,9 +281,8 @@ class Snapshots:
             kept = KeptTables(node, self._cluster.barrier, hold, known)
             processes = self._cluster.processes
             replaced = await kept.choose(copies)
-            room = RestoreRoom(
-                node, replaced, 1 if processes is None else 1 + len(processes.others), self._directory
-            )
+            sharers = 1 if processes is None else 1 + len(processes.others)
+            room = RestoreRoom(node, replaced, sharers, self._directory, is_named=is_named)
             if not attempted:  # otherwise the tables of an earlier attempt may still take their room
                 await room.require()
 
