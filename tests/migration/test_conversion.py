@@ -1,5 +1,6 @@
 """`trinamo convert` moves a directory between the engines, and leaves it whole whatever goes wrong."""
 
+import itertools
 import os
 import shlex
 import shutil
@@ -24,7 +25,7 @@ from trinamo.lsm.choice import open_in_directory
 from trinamo.lsm.layout import FORMAT, FORMAT_KEY
 from trinamo.lsm.row_memory import ROW_MEMORY, RowMemory
 from trinamo.lsm.store_files import engine_of, find_stores
-from trinamo.migration import conversion, recover
+from trinamo.migration import conversion, exchange, recover
 from trinamo.world import Family, disk_space
 
 pytestmark = pytest.mark.rocksdb
@@ -89,6 +90,51 @@ def test_the_way_there_and_back_changes_no_row(data, tmp_path):
     assert "already uses the portable engine" in convert(link)
     convert(link, "--to", "rocksdb")
     assert (engines(data), rows(data), link.is_symlink()) == ({"rocksdb"}, before, True)
+
+
+@pytest.mark.parametrize("name", [NAME, "format1-killed"])
+def test_the_directory_of_a_node_keeps_its_mode_and_the_files_of_users(name, tmp_path):
+    data = unpack(name, tmp_path).path
+    store = data / "n1"
+    (store / "more").mkdir(0o750)
+    (store / "more/notes.txt").write_text("mine")
+    (store / "more/notes.txt").chmod(0o400)
+    (store / "link").symlink_to("more/notes.txt")
+    store.chmod(0o700)
+    for target, remnant in ("portable", "IDENTITY"), ("rocksdb", "PORTABLE"):
+        convert(data, "--to", target)
+        modes = [(store / each).stat().st_mode & 0o777 for each in (".", "more/notes.txt")]
+        assert (modes, (store / "link").is_symlink(), (store / "link").read_text()) == ([0o700, 0o400], True, "mine")
+        assert not (store / remnant).exists()
+        if target == "portable":
+            assert sorted(os.listdir(store)) == ["CURRENT", "LOCK", "PORTABLE", "link", "more"]
+
+
+@pytest.mark.parametrize("name", ["LOG", "CURRENT/notes.txt"])
+def test_a_file_that_has_no_place_in_the_new_store_is_refused(data, name):
+    convert(data)
+    (data / "n2" / name).write_text("mine")
+    assert f"{name} is not part of the store" in refusal(data, "--to", "rocksdb")
+
+
+def test_only_the_nodes_that_have_data_are_reported(data):
+    shutil.rmtree(data / "n2")
+    assert convert(data).startswith("Converted n1, n3, n4 in ")
+
+
+@pytest.mark.parametrize(("renames", "engine"), [(2, "rocksdb"), (3, "portable")])
+def test_ctrl_c_says_which_engine_the_directory_has(data, monkeypatch, renames, engine):
+    move, count = exchange._move, itertools.count(1)
+
+    def move_and_interrupt(source, target):
+        move(source, target)
+        if next(count) == renames:
+            raise KeyboardInterrupt
+
+    monkeypatch.setattr(exchange, "_move", move_and_interrupt)
+    ended = run_in_process("convert", str(data))
+    assert (ended.status, engines(data)) == (130, {engine})
+    assert ended.stderr.rstrip().endswith(f"and uses {conversion.TITLES[engine]}")
 
 
 def test_a_copy_that_differs_is_not_used(data, monkeypatch):

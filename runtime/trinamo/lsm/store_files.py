@@ -20,6 +20,15 @@ UNFLUSHED: Final = "UNFLUSHED"
 """Marks a RocksDB store that is open, or was not closed cleanly. Such a store needs its write-ahead log."""
 
 _AFTER_CURRENT: Final = re.compile(rf"[0-9]+\.(sst|log)|OPTIONS-[0-9]+|{UNFLUSHED}")
+_FILES_OF: Final[dict[EngineName, re.Pattern[str]]] = {
+    "rocksdb": re.compile(
+        rf"{LOCK}|{CURRENT}|{UNFLUSHED}|IDENTITY|LOG(\.old\.[0-9]+)?|rocksdict-config\.json"
+        r"|[0-9]{6,}\.(sst|log|dbtmp)|(MANIFEST|OPTIONS)-[0-9]+(\.dbtmp)?"
+    ),
+    "portable": re.compile(
+        rf"{LOCK}|{PORTABLE}|{CURRENT}(\.new)?(/(log|data)\.sqlite(-wal|-shm|-journal)?)?"
+    ),
+}
 
 _log = Logger("trinamo.lsm")
 
@@ -38,6 +47,11 @@ def engine_of(store: Path) -> EngineName | None:
     if CURRENT in names or any(map(_AFTER_CURRENT.fullmatch, names)):
         return "rocksdb"
     return None
+
+
+def is_file_of(engine: EngineName, path: str) -> bool:
+    """Return whether an engine may write a file or directory. `path` is relative to the store, with forward slashes."""
+    return _FILES_OF[engine].fullmatch(path) is not None
 
 
 def check_rocksdb_files(store: Path, *, quiet: bool) -> None:

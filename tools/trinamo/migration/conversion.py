@@ -25,6 +25,7 @@ from trinamo.lsm.store_files import EngineName, engine_of, find_stores
 from trinamo.migration.directory import migrate_locked
 from trinamo.migration.exchange import Exchange
 from trinamo.migration.locks import locked_directory, locked_store
+from trinamo.migration.other_files import check_other_files
 from trinamo.migration.stores import BATCH_SIZE, Report
 from trinamo.world import Engine, Family
 from trinamo.world.disk_space import is_almost_full
@@ -35,15 +36,15 @@ _LENGTHS: Final = struct.Struct(">II")
 _END: Final = b"\xff" * 9  # after all keys
 
 
-def convert(path: Path, target: EngineName, report: Report) -> bool:
-    """Give all stores the engine `target`. Returns False if they have it already. `report` gets lines for the user.
+def convert(path: Path, target: EngineName, report: Report) -> list[str]:
+    """Give all stores the engine `target`, and return the nodes that had another one. `report` gets lines for the user.
 
     Raises `StorageError`. Then the directory has all its data.
     """
     try:
         with locked_directory(path), ExitStack() as locks:
             migrate_locked(path, report)
-            engines = {node: engine for node in find_stores(path) if (engine := engine_of(path / node))}
+            engines = engines_of(path)
             if not engines:
                 raise StorageError(
                     "it has no Trinamo data: name the directory of --data, which has n1, n2, ..."
@@ -53,17 +54,23 @@ def convert(path: Path, target: EngineName, report: Report) -> bool:
                 require_rocksdb_for(path, target)
             for store in stores:
                 _check_movable(store)
+                check_other_files(store, target)
                 locks.enter_context(locked_store(store))
             if target == "portable":
                 _check_memory(stores)
             if stores:
                 report(f"converting {path} to {TITLES[target]}; it is safe to interrupt this")
                 _replace(stores, target, Exchange(path), locks, report)
-            return bool(stores)
+            return [store.name for store in stores]
     except (StorageError, OSError) as error:
         raise StorageError(
             f"data directory {path} was not converted, and no data was lost: {error}"
         ) from error
+
+
+def engines_of(path: Path) -> dict[str, EngineName]:
+    """Return the engine of each node that has data. Raises `OSError`."""
+    return {node: engine for node in find_stores(path) if (engine := engine_of(path / node))}
 
 
 def _check_movable(store: Path) -> None:

@@ -8,14 +8,17 @@
 2. The exchange is committed when the first new store is in DIR. Until then the earlier version still opens DIR and may
    change it, so an interrupted exchange is undone. Afterwards that version refuses DIR, and the exchange is finished.
 3. Old stores are deleted only when all new ones are durably in DIR.
+4. A new store gets the old one's permissions, and a copy of the files that its engine has not written.
 """
 
 import os
 import shutil
+import sys
 from collections.abc import Collection, Sequence
 from pathlib import Path
 
 from trinamo.lsm.formats import MIGRATION_DIRECTORY
+from trinamo.migration.other_files import copy_other_files
 from trinamo.world.files import sync_directory
 
 
@@ -30,11 +33,16 @@ class Exchange:
 
     def begin(self) -> None:
         """Create the directory `new`."""
-        self.new.mkdir(parents=True)
+        # Until the commit, the new stores lack the permissions of the old ones. On Windows they would keep these.
+        self._work.mkdir(0o777 if sys.platform == "win32" else 0o700, exist_ok=True)
+        self.new.mkdir()
         self._old.mkdir()
 
     def commit(self, nodes: Sequence[str], damaged: Collection[str]) -> None:
         """Put the stores in `new`, whose files are durable, in the place of the old ones."""
+        for node in nodes:
+            if node not in damaged and (self._path / node).is_dir():
+                copy_other_files(self._path / node, self.new / node)
         draft = self._work / "nodes.tmp"
         with draft.open("w", encoding="utf-8") as file:
             file.writelines(f"{node} damaged\n" if node in damaged else f"{node}\n" for node in nodes)

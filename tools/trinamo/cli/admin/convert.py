@@ -1,5 +1,6 @@
 """`trinamo convert`: moves a data directory to the other storage engine."""
 
+import sys
 from pathlib import Path
 from typing import Literal
 
@@ -30,14 +31,26 @@ def convert(directory: Path, target: Literal["portable", "rocksdb"]) -> None:
     from trinamo.migration.conversion import TITLES
 
     try:
-        is_converted = migration.convert(
-            directory, target, lambda line: click.echo(printable(line), err=True)
-        )
+        nodes = migration.convert(directory, target, lambda line: click.echo(printable(line), err=True))
     except StorageError as error:
         raise click.ClickException(str(error)) from error
+    except KeyboardInterrupt:
+        after_echo = "\n" if sys.stderr.isatty() else ""  # a terminal has printed ^C
+        click.echo(f"{after_echo}trinamo: {printable(_after_interrupt(directory))}", err=True)
+        raise click.Abort from None
     title = TITLES[target]
-    click.echo(
-        printable(
-            f"Converted {directory} to {title}." if is_converted else f"{directory} already uses {title}."
-        )
-    )
+    converted = f"Converted {', '.join(nodes)} in {directory} to {title}."
+    click.echo(printable(converted if nodes else f"{directory} already uses {title}."))
+
+
+def _after_interrupt(directory: Path) -> str:
+    from trinamo.base import StorageError
+    from trinamo.migration import recover
+    from trinamo.migration.conversion import TITLES, engines_of
+
+    try:
+        recover(directory)
+        titles = sorted({TITLES[engine] for engine in engines_of(directory).values()})
+    except (StorageError, OSError) as error:
+        return f"interrupted, and the next start finishes or undoes the conversion: {error}"
+    return f"interrupted: {directory} has all its data, and uses {' and '.join(titles) or 'no engine'}"
