@@ -9,7 +9,6 @@ import subprocess
 import sys
 import tomllib
 from contextlib import closing
-from importlib import metadata
 from pathlib import Path
 
 import pytest
@@ -262,20 +261,8 @@ def test_the_error_without_rocksdb_has_a_command_that_converts(tmp_path, monkeyp
         hide_rocksdb(patch)
         words = shlex.split(run_in_process(*command, "data").stderr.split("`")[1])
     script = words[words.index("--script") + 1 :]
-    ended = subprocess.run(
-        [sys.executable, "-X", "importtime", *script],
-        cwd=tmp_path,
-        check=True,
-        capture_output=True,
-        text=True,
-    )
+    subprocess.run([sys.executable, *script], cwd=tmp_path, check=True, capture_output=True)
     assert engines(data) == {"portable"}
-    imported = {
-        line.split()[-1].partition(".")[0] for line in ended.stderr.splitlines() if "import time" in line
-    }
-    distributions = metadata.packages_distributions()
-    packages = {name for module in imported for name in distributions.get(module, ())}
-    assert packages & project_ranges().keys() <= script_ranges().keys()
 
 
 def ranges(requirements):
@@ -293,4 +280,4 @@ def script_ranges():
 
 
 def test_the_script_for_another_python_has_the_ranges_of_the_project():
-    assert script_ranges().items() <= project_ranges().items()
+    assert script_ranges() == project_ranges()
