@@ -94,7 +94,9 @@ def test_a_directory_of_rocksdb_is_refused_in_one_line_and_not_changed(request, 
 
 def test_the_remedy_on_a_python_without_a_wheel_is_another_python(without_rocksdict, monkeypatch):
     monkeypatch.setattr("trinamo.lsm.remedy.NEWEST_PYTHON", (3, 13))
-    with pytest.raises(StorageError, match=r"uv run --python 'cpython>=3.14,<3.14' --script .*with_rocksdb.py'?`$"):
+    with pytest.raises(
+        StorageError, match=r"uv run --python 'cpython>=3.14,<3.14' --script .*with_rocksdb.py'?`$"
+    ):
         rocks.require_rocksdb()
 
 

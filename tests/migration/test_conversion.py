@@ -103,7 +103,11 @@ def test_the_directory_of_a_node_keeps_its_mode_and_the_files_of_users(name, tmp
     for target, remnant in ("portable", "IDENTITY"), ("rocksdb", "PORTABLE"):
         convert(data, "--to", target)
         modes = [(store / each).stat().st_mode & 0o777 for each in (".", "more/notes.txt")]
-        assert (modes, (store / "link").is_symlink(), (store / "link").read_text()) == ([0o700, 0o400], True, "mine")
+        assert (modes, (store / "link").is_symlink(), (store / "link").read_text()) == (
+            [0o700, 0o400],
+            True,
+            "mine",
+        )
         assert not (store / remnant).exists()
         if target == "portable":
             assert sorted(os.listdir(store)) == ["CURRENT", "LOCK", "PORTABLE", "link", "more"]

@@ -110,7 +110,9 @@ async def test_a_snapshot_loses_no_record_of_a_trigger_that_is_not_running(autoj
         with pytest.raises(BadControlRequest, match=r"trigger follow has unprocessed records.*not running"):
             await run.perform("POST", "snapshot", {"name": "before"})
         restored = await run.perform("POST", "restore", await run.perform("POST", "snapshot", {}))
-        assert restored["replayable"] == [{"trigger": "follow", "account": None, "records": 2, "stopped": True}]
+        assert restored["replayable"] == [
+            {"trigger": "follow", "account": None, "records": 2, "stopped": True}
+        ]
     handler.fails = False
     async with running(data=tmp_path, triggers=declaring(handler)) as (user, run):
         await user.cluster.triggers.catch_up()

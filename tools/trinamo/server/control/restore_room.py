@@ -34,7 +34,13 @@ class RestoreRoom:
     """
 
     def __init__(
-        self, node: Node, copies: Sequence[SavedTable], processes: int, directory: Path | None, *, is_named: bool
+        self,
+        node: Node,
+        copies: Sequence[SavedTable],
+        processes: int,
+        directory: Path | None,
+        *,
+        is_named: bool,
     ) -> None:
         self._node = node
         self._processes = processes
@@ -73,7 +79,9 @@ class RestoreRoom:
             if self._in_flight:  # those batches may need less than they have reserved
                 deadline = clock.monotonic() + FREEING_MAX_S
             elif clock.monotonic() >= deadline:
-                raise NoSpace(f"its tables do not fit beside the present ones {shortage}{self._reset_advice()}")
+                raise NoSpace(
+                    f"its tables do not fit beside the present ones {shortage}{self._reset_advice()}"
+                )
             await clock.sleep_until(clock.monotonic() + CHECK_S)
         self._in_flight += reserved
 
@@ -85,7 +93,9 @@ class RestoreRoom:
     def _budget_advice(self) -> str:
         if self._is_named and self._directory is not None:
             return f"Start the server again with a higher {BUDGET_VARIABLE}, or delete tables or backups"
-        return f"Delete tables or backups. A higher {BUDGET_VARIABLE} needs a restart, which ends this snapshot"
+        return (
+            f"Delete tables or backups. A higher {BUDGET_VARIABLE} needs a restart, which ends this snapshot"
+        )
 
     def _shortage(self, memory: float, disk: float) -> str | None:
         """Return what is lacking, and how to get it."""

@@ -240,7 +240,9 @@ class Snapshots:
             within = _within(node, account, region)
             if copies or not removal.is_done(node):
                 targets = partial(targets_replaced, node.view, within, snapshot.targets, clock.wall())
-                await self._replace(node, snapshot, copies, chosen, targets, attempted, is_named=is_named(id_))
+                await self._replace(
+                    node, snapshot, copies, chosen, targets, attempted, is_named=is_named(id_)
+                )
             else:
                 with _after_commit():
                     await replace_targets(node.catalog, within, snapshot.targets, clock.wall())

@@ -77,7 +77,12 @@ class Checkpoints:
         return self._ask is not None
 
     def declare(
-        self, trigger: str, mapping: EventSourceMapping, group: str, unnumbered: str, source: Source | None = None
+        self,
+        trigger: str,
+        mapping: EventSourceMapping,
+        group: str,
+        unnumbered: str,
+        source: Source | None = None,
     ) -> None:
         """Let a trigger find its stored checkpoints by its settings, whichever name it has now."""
         found = next((each for each in self._groups.values() if each.name == group), None)

@@ -180,7 +180,9 @@ class Invoker:
         has_raised = False
         self.stuck.pop(shard_id, None)
         try:
-            reply = await self._function(lambda_event(records, stream_arn), new_request_id(self._context.random))
+            reply = await self._function(
+                lambda_event(records, stream_arn), new_request_id(self._context.random)
+            )
         except NotInvoked as failure:
             delivery.not_invoked()
             has_loaded = not isinstance(failure, NotLoaded)
@@ -230,7 +232,9 @@ class Invoker:
         """Call the function with one discarded record, and forget that record unless this raises `FunctionFailed`."""
         self.statistics.calls += 1
         try:
-            reply = await self._function(lambda_event([kept.record], kept.stream_arn), new_request_id(self._context.random))
+            reply = await self._function(
+                lambda_event([kept.record], kept.stream_arn), new_request_id(self._context.random)
+            )
             if (
                 self._mapping.report_failures
                 and read_reply(reply, [sequence_number(kept.record)]) is not None
