@@ -11,8 +11,11 @@ from enum import Enum, auto
 from trinamo.access.accesses import Action
 from trinamo.access.writes import updated_attributes
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial
+from trinamo.bugs.chaos.races.rivals import ReadAndWrite
+from trinamo.bugs.chaos.records.arguments import scalars
 from trinamo.bugs.chaos.records.plans import Plan, Second
-from trinamo.bugs.chaos.records.runs import Request, Row, rejected_sites
+from trinamo.bugs.chaos.records.runs import Request, rejected_sites, written
+from trinamo.bugs.chaos.records.times import holds_a_time
 from trinamo.bugs.chaos.records.writes import compares_values, locked_attributes, tested_attributes
 
 
@@ -27,9 +30,29 @@ class Locking(Enum):
     """The write has a lock, and no other update is known to bypass it."""
 
 
-def may_compare_a_version(write: Request, row: Row) -> bool:
-    """Whether a condition compares an attribute outside the key. A real second caller would change it too, unlike a rival."""
-    return compares_values(write) and not tested_attributes(write) <= row.key.keys()
+def guard_of(call: ExaminedCall, found: ReadAndWrite) -> Trial[Locking]:
+    """Let a real second call show whether a write's condition protects what the call has read."""
+    write, item = found.write, found.before.item or {}
+    tested = tested_attributes(write) - found.before.key.keys()
+    if not (compares_values(write) and tested):
+        return (yield from locking_of(call, write))
+    # B would have A's token for a lease. And two calls may write the same time, so a run cannot judge it as a version.
+    is_last_read = found.pause == write.address
+    tokens = {item[name].get("S") for name in locked_attributes(write) & tested & item.keys()}
+    if tokens & scalars(call.subject.arguments) or (
+        is_last_read and any(holds_a_time(item, name) for name in tested & item.keys())
+    ):
+        return Locking.OBEYED
+    raced = yield from call.run_if_it_ends(Plan(second=Second(found.pause)))
+    if (
+        raced is None
+        or not written(raced.of("B"))
+        or [each.wrote for each in raced.of("A")] != [each.wrote for each in call.usual.requests]
+    ):
+        return Locking.OBEYED
+    # A version that this call does not raise may still stop the other writers.
+    is_version = is_last_read and any("N" in item.get(name, ()) for name in locked_attributes(write) & tested)
+    return Locking.UNCLEAR if is_version else Locking.NONE
 
 
 def versions_of(write: Request) -> set[str]:

@@ -2,9 +2,8 @@
 
 A rule uses it like this:
 
-    for read, write, before, after in read_then_edited(call.usual):
-        rival = Rival.between(read, write, before).setting("status", {"S": "canceled"})
-        in_order, between = rival.plans()
+    for found in read_then_edited(call.usual):
+        in_order, between = found.rival().setting("status", {"S": "canceled"}).plans()
 
 The run of `in_order` shows what A does if it sees the rival's change. The run of `between` shows what A does if the change
 comes just after its read.
@@ -19,6 +18,7 @@ import orjson
 from trinamo.base import Tree
 from trinamo.bugs.chaos.records.plans import Ask, Interfere, Perform, Plan, Steps
 from trinamo.bugs.chaos.records.runs import Address, Request, Row, Run
+from trinamo.bugs.chaos.records.writes import compares_values
 from trinamo.model.requests.errors import ApiError
 
 
@@ -87,6 +87,11 @@ class ReadAndWrite(NamedTuple):
     write: Request
     before: Row
     after: Row
+    pause: Address
+    """Where a second caller can come unnoticed. A version that is read again protects only the time after that read."""
+
+    def rival(self) -> Rival:
+        return attrs.evolve(Rival.between(self.read, self.write, self.before), when=self.pause)
 
 
 def read_then_written(run: Run) -> Iterator[ReadAndWrite]:
@@ -107,7 +112,8 @@ def read_then_written(run: Run) -> Iterator[ReadAndWrite]:
         reads = [read for read in lookups if id_ in read.items and (read.found or not before.item)]
         for read in dict.fromkeys(reads[-1:] + reads[:1]):
             lookups.remove(read)  # one item of a Query is enough
-            yield ReadAndWrite(read, write, before, after)
+            is_read_again = read is not reads[-1] and compares_values(write)
+            yield ReadAndWrite(read, write, before, after, (reads[-1] if is_read_again else write).address)
 
 
 def read_then_edited(run: Run) -> Iterator[ReadAndWrite]:

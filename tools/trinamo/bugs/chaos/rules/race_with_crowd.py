@@ -44,7 +44,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 def _checks_of_numbers(call: ExaminedCall) -> Iterator[Check]:
     """Yield a check for each number that the call reads, and then changes with a relative update such as ADD."""
-    for read, write, before, after in read_then_edited(call.usual):
+    for read, write, before, after, _ in read_then_edited(call.usual):
         # A write that tests a version is left out: a real crowd would change that version too, and A's write would fail.
         if not any(map(is_relative, write.accesses)) or versions_of(write):
             continue

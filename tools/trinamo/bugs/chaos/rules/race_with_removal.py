@@ -1,4 +1,4 @@
-"""Finds a call that checks that an item exists, and then writes it without a condition. That brings a deleted item back.
+"""Finds a call that checks that an item exists, and then writes it without a condition on that. That brings a deleted item back.
 
 Caller B is a rival that deletes the item. It runs once before A's read, to show that A then does not write. Then it
 runs between the read and the write.
@@ -13,15 +13,14 @@ from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule
 from trinamo.bugs.chaos.kinds import RACE
 from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
 from trinamo.bugs.chaos.records.runs import written
-from trinamo.bugs.chaos.records.writes import has_condition
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, _ in read_then_edited(call.usual):
+    for read, write, before, *_ in read_then_edited(call.usual):
         # The rival deletes the item. That is realistic only if the code deletes some item of this table.
         # `writes_to` yields the writes of that kind from all tests.
         is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
-        if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
+        if is_ever_deleted and len(read.found) == 1:
             yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")
 
 

@@ -1,4 +1,4 @@
-"""Finds a call that checks a text, such as a status, and then replaces it without a condition.
+"""Finds a call that checks a text, such as a status, and then replaces it without a condition on that text.
 
 A second call of the same function shows this bug only if the new text fails the check. So a rival sets a text that other
 updates of the code set, such as "canceled". The attribute's name plays no part: if the call does not write when the rival
@@ -14,24 +14,23 @@ from trinamo.access.writes import assigned_texts
 from trinamo.base import Tree
 from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.bugs.chaos.kinds import RACE
-from trinamo.bugs.chaos.races.locks import Locking, locking_of
-from trinamo.bugs.chaos.races.rivals import Rival, read_then_edited
+from trinamo.bugs.chaos.races.locks import Locking, guard_of
+from trinamo.bugs.chaos.races.rivals import ReadAndWrite, read_then_edited
 from trinamo.bugs.chaos.records.facts import shortened
 from trinamo.bugs.chaos.records.runs import Request, written
 from trinamo.bugs.chaos.records.times import holds_a_time
-from trinamo.bugs.chaos.records.writes import compares_values
 
 TEXTS_MAX: Final = 6  # of one write; each costs a run
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, after in read_then_edited(call.usual):
-        # A condition on a value may check the state again, and a read of several items is no check of one item.
-        if len(read.found) != 1 or compares_values(write):
-            continue
-        if states := _other_states(call, read, write, before.item or {}, after.item or {}):
-            experiment = partial(_examine, call, Rival.between(read, write, before), states)
-            yield Check(RACE, write, experiment, ("state", read.site))
+    for found in read_then_edited(call.usual):
+        read, write, before, after, _ = found
+        # A read of several items is no check of one item.
+        if len(read.found) == 1 and (
+            states := _other_states(call, read, write, before.item or {}, after.item or {})
+        ):
+            yield Check(RACE, write, partial(_examine, call, found, states), ("state", read.site))
 
 
 def _other_states(
@@ -56,25 +55,26 @@ def _other_states(
     return [(name, text) for name in names for text in sorted(texts[name])][:TEXTS_MAX]
 
 
-def _examine(call: ExaminedCall, rival: Rival, states: Sequence[tuple[str, str]]) -> Experiment:
+def _examine(call: ExaminedCall, found: ReadAndWrite, states: Sequence[tuple[str, str]]) -> Experiment:
     """This is advice, because no test has shown that both updates can meet at one item.
 
     if load(order)["status"] != "canceled": table.update_item(Key=order, UpdateExpression="SET #status = :shipped", ...)
     """
+    if (yield from guard_of(call, found)) is Locking.OBEYED:  # a real B would have broken that lock
+        return None
     for name, text in states:
-        in_order, between = rival.setting(name, {"S": text}).plans()
+        in_order, between = found.rival().setting(name, {"S": text}).plans()
         serial = yield from call.run(in_order)
         if written(serial.of("A")) or call.crashes(serial):
             continue  # the call does not check for that text
         raced = yield from call.run(between)
-        write = raced.find(rival.when)
-        # There is no race if A's write has failed, or if it has an optimistic lock that a real B would have broken.
-        if write is None or not write.wrote or (yield from locking_of(call, write)) is Locking.OBEYED:
+        write = raced.find(found.write.address)
+        if write is None or not write.wrote:
             return None
         harm = "A does not write if it reads that value, but its write replaced it"
         evidence = f"B set {name} to {shortened(repr(text))} after A's read, as another update does. {harm}"
         return Verdict(
-            write, evidence, confirmed=False, compared=(serial, raced), origin=raced.find(rival.read)
+            write, evidence, confirmed=False, compared=(serial, raced), origin=raced.find(found.read.address)
         )
     return None
 

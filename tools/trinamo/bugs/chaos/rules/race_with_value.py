@@ -15,8 +15,9 @@ from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule
 from trinamo.bugs.chaos.kinds import RACE
 from trinamo.bugs.chaos.outcomes.compare import Path
 from trinamo.bugs.chaos.pages.fillers import varied
+from trinamo.bugs.chaos.races.locks import Locking, guard_of
 from trinamo.bugs.chaos.races.race_outcomes import Pair, judge
-from trinamo.bugs.chaos.races.rivals import read_then_written
+from trinamo.bugs.chaos.races.rivals import ReadAndWrite, read_then_written
 from trinamo.bugs.chaos.races.served import is_served, stored_by_b
 from trinamo.bugs.chaos.records.arguments import Place, edit, places, scalars
 from trinamo.bugs.chaos.records.runs import Request, Row, Run, path_of, written
@@ -28,12 +29,11 @@ ARGUMENTS_MAX: Final = 2  # of one write; each costs up to three runs
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     arguments = call.subject.arguments
-    for read, write, before, after in read_then_written(call.usual):
-        if compares_values(write):
-            continue  # the condition may test a lease, and B would have A's token
+    for found in read_then_written(call.usual):
+        read, write, before, after, _ = found
         for place, value in islice(_stored_arguments(arguments, before, after), ARGUMENTS_MAX):
             pair = Pair(arguments=edit(arguments, place, _another(value, before, after)))
-            yield Check(RACE, write, partial(_examine, call, pair, write), ("value", place, read.site))
+            yield Check(RACE, write, partial(_examine, call, pair, found), ("value", place, read.site))
 
 
 def _stored_arguments(arguments: object, before: Row, after: Row) -> Iterator[tuple[Place, str | int]]:
@@ -54,13 +54,16 @@ def _another(value: str | int, before: Row, after: Row) -> str | int:
     return value - 1 if falls else value + 1
 
 
-def _examine(call: ExaminedCall, pair: Pair, write: Request) -> Experiment:
-    raced = yield from call.run_if_it_ends(pair.plan(write.address))
+def _examine(call: ExaminedCall, pair: Pair, found: ReadAndWrite) -> Experiment:
+    write = found.write
+    if compares_values(write) and (yield from guard_of(call, found)) is not Locking.NONE:
+        return None
+    raced = yield from call.run_if_it_ends(pair.plan(found.pause))
     # Another path means that B has rejected its made-up argument, or that A has noticed B.
     if raced is None or any(path_of(raced.of(caller)) != path_of(call.usual.requests) for caller in "AB"):
         return None
     late = [request for request in raced.since(write.address) if request.wrote]
-    verdict = yield from judge(call, pair, write.address, late)
+    verdict = yield from judge(call, pair, found.pause, late)
     if verdict is None or verdict.compared is None:
         return None
     after_b = verdict.compared[0]
