@@ -122,6 +122,37 @@ def test_go_test_passes_and_chaos_names_the_test_the_request_and_with_the_header
     assert_finds_the_unread_page(project, command, "TestTotalAddsAllOrders")
 
 
+DISCOUNT_IN_GO = """package shop
+import ("context"; "github.com/aws/aws-sdk-go-v2/aws"; "github.com/aws/aws-sdk-go-v2/feature/dynamodb/attributevalue"
+    "github.com/aws/aws-sdk-go-v2/service/dynamodb")
+func Discount(ctx context.Context, db *dynamodb.Client, order Order) error {
+    key, _ := attributevalue.MarshalMap(map[string]string{"customer": order.Customer, "id": order.ID})
+    found, err := db.GetItem(ctx, &dynamodb.GetItemInput{TableName: table(), Key: key, ConsistentRead: aws.Bool(true)})
+    if err != nil { return err }
+    attributevalue.UnmarshalMap(found.Item, &order)
+    order.Cents -= 10
+    return Place(ctx, db, order)
+}
+"""
+ONE_LINE_IN_GO = """package shop
+import ("errors"; "testing")
+func TestDiscount(t *testing.T) {
+    db, order := sandbox(t).Client, Order{"ada", "1", 300}
+    if err := errors.Join(Place(t.Context(), db, order), Discount(t.Context(), db, order)); err != nil { t.Fatal(err) }
+}
+"""
+
+
+@pytest.mark.slow
+@needs("go")
+def test_two_calls_on_one_line_of_a_go_test_are_two_calls(tmp_path):
+    project = shutil.copytree(DOCS / "examples/go", tmp_path / "go")
+    (project / "discount.go").write_text(DISCOUNT_IN_GO)
+    (project / "orders_test.go").write_text(ONE_LINE_IN_GO)
+    status, output, results = run(project, ["--chaos", "--chaos-only", "race"], ["go", "test", "./..."])
+    assert (status, [(each["ruleId"], each["level"]) for each in results]) == (1, [("race", "error")]), output
+
+
 @pytest.mark.slow
 @needs("java")
 def test_mvn_test_passes_and_chaos_names_the_test_the_request_and_the_line(tmp_path):

@@ -23,7 +23,7 @@ func (callerHeader) Do(request *http.Request) (*http.Response, error) {
 		}
 		at := fmt.Sprintf("%s:%d", filepath.ToSlash(path), frame.Line)
 		if fields.Add("at", at); strings.HasSuffix(path, "_test.go") {
-			fields.Set("call", at)
+			fields.Set("call", fmt.Sprintf("%s+%x", at, frame.PC-frame.Entry)) // one line may make several calls
 			if len(fields["at"]) == 1 {
 				fields.Set("test-code", "1")
 			}

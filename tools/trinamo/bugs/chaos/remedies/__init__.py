@@ -7,7 +7,7 @@
     other_writers   the plain writes that an advised transaction would conflict with
 
 A special remedy needs evidence that it applies. Without that, the fix is the general one, which is always correct.
-The texts are in `bugs/findings/fixes.py`. Of its sibling packages it may import `pages`, `races` and `records`.
+The texts are in `bugs/findings/fixes.py`. Of its sibling packages it may import `outcomes`, `pages`, `races` and `records`.
 
 A fix has about two sentences. For a race, the call also runs twice in a row, which shows whether it has a check, and
 whether it adds to a value. No test shows intent: a plain create and a lease send the same requests. So such programs share a
