@@ -56,6 +56,8 @@ FITTING = {
     "draw_ticket": fixes.NEW_VALUE,
     "log_hours": fixes.KEEP_THE_CONDITION,
     "refund": fixes.ONE_TOKEN,
+    "credit": fixes.SAME_TOKEN,
+    "amend": fixes.VERSION_WITH_DATA,
     "run_job": fixes.REQUEST_ID,
     "count_sales": fixes.MARK_THE_RECORD,
     "audit_sales": fixes.KEY_FROM_RECORD,

@@ -165,6 +165,13 @@ def test_rate(table, function):
     assert load(table, "film")["ratings"] == {"ann": 5, "bob": 2}
 
 
+@fixes("race", races.amend, races.amend_from_one_read)
+def test_amend(table, function):
+    table.put_item(Item=key("plan") | {"body": {"title": "Plan", "state": "draft"}, "version": 1})
+    function(table, "plan", "state", "final")
+    assert load(table, "plan")["body"] == {"title": "Plan", "state": "final"}
+
+
 @fixes("race", races.retitle, races.retitle_in_place)
 def test_retitle(table, function):
     table.put_item(Item=key("post") | {"title": "Draft", "body": "Hello", "version": 1})
@@ -318,6 +325,12 @@ def test_draw_ticket(table, function):
 
 @fixes("lost_answer", retries.refund, retries.refund_with_one_token)
 def test_refund(table, function):
+    function(table, "ann", 30)
+    assert load(table, "ann")["balance"] == 30
+
+
+@fixes("lost_answer", retries.credit, retries.refund_with_one_token)
+def test_credit(table, function):
     function(table, "ann", 30)
     assert load(table, "ann")["balance"] == 30
 

@@ -33,6 +33,7 @@ INPUTS = {
         {"a": {"ratings": {str(number): 1 for number in range(19)}}},
         [("a", "ann", 5), ("a", "ann", 4), ("a", "bob", 3)],
     ),
+    races.amend: ({"a": {"body": {}, "version": 1}}, [("a", "title", "Plan"), ("a", "state", "final")]),
     races.retitle: ({"a": {"title": "Draft", "body": "Hello"}}, [("a", "News")] * 2),
     races.pin: ({"a": {}}, [("a",), ("a",), ("missing",)]),
     races.register: CREATING,
@@ -58,6 +59,7 @@ INPUTS = {
     retries.draw_ticket: ({}, [()] * 2),
     retries.log_hours: ({"a": {"hours": 1, "version": 1}}, [("a", 2)] * 2),
     retries.refund: ADDING,
+    retries.credit: ADDING,
     retries.run_job: ({}, [("a",)] * 2),
     retries.count_sales: ({}, SALES),
     retries.audit_sales: ({}, SALES),
@@ -67,7 +69,7 @@ INPUTS = {
     failures.like: ({}, [("film",)] * 2),
 }
 """The items to start with, and the arguments of each call. A dict among the calls has further items to put."""
-ONLY_AFTER_A_FAULT = {retries.log_hours, retries.refund}
+ONLY_AFTER_A_FAULT = {retries.log_hours, retries.refund, retries.credit}
 """Their last lines run only if a request fails."""
 BOOKKEEPING = {"request_id", "ids", "version"}
 

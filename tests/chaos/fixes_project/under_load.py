@@ -173,6 +173,13 @@ def test_a_map_has_the_accepted_entries(table, run):
     assert len(numbers) == 20
 
 
+@each_of(races.amend_from_one_read)
+def test_a_document_has_every_amendment(table, run):
+    table.put_item(Item=key("plan") | {"body": {}, "version": 0})
+    run(lambda number: ("plan", f"part{number}", "text"))
+    assert len(load(table, "plan")["body"]) == CALLS
+
+
 @each_of(races.retitle_in_place)
 def test_an_edit_keeps_the_edits_of_other_attributes(table, dynamodb_faults, function):
     table.put_item(Item=key("post") | {"title": "Draft"})

@@ -24,7 +24,7 @@ def count(key):
 SIGN_UP = """
 def {name}(email, request):
     if not users.query(IndexName="by_email", KeyConditionExpression=Key("email").eq(email))["Items"]:
-        users.meta.client.transact_write_items(TransactItems=[put({{"id": "user#1", "email": email}}), {part}])
+        users.meta.client.transact_write_items(TransactItems=[put({{"id": str(uuid.uuid4()), "email": email}}), {part}])
 """
 GUARDS = {
     "marker": 'put({"id": "EMAIL#" + email.upper()})',
@@ -57,3 +57,13 @@ def test_only_a_checked_item_for_the_value_prevents_the_advice(tmp_path):
     result = run(tmp_path, "--dynamodb-chaos-only=index_lag")
     assert not result.failed, result.output
     assert {each.function for each in result.findings} == OTHERS.keys()
+
+
+def test_a_test_s_item_without_its_marker_is_no_bug_of_the_code(tmp_path):
+    functions = (SIGN_UP.format(name=name, part=part) for name, part in (GUARDS | OTHERS).items())
+    seeded = TESTS.replace(
+        "    getattr(", '    app.users.put_item(Item={"id": "0", "email": "ann@example.com"})\n    getattr('
+    )
+    write(tmp_path, {"app.py": APP + "".join(functions), "test_app.py": seeded})
+    result = run(tmp_path, "--dynamodb-chaos-only=index_lag")
+    assert {each.function for each in result.findings} == OTHERS.keys(), result.output

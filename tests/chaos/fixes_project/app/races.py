@@ -137,6 +137,23 @@ def rate_with_one_key(table, film, user, stars):
     )
 
 
+def amend(table, document, name, text):
+    body = table.get_item(**consistent(document))["Item"]["body"] | {name: text}
+    current = table.get_item(**consistent(document))["Item"]
+    transact(
+        db, [put(table, current | {"body": body, "version": current["version"] + 1}, **if_same(current))]
+    )
+
+
+def amend_from_one_read(table, document, name, text):
+    for _ in attempts():
+        item = table.get_item(**consistent(document))["Item"]
+        amended = item | {"body": item["body"] | {name: text}, "version": item["version"] + 1}
+        if transact(db, [put(table, amended, **if_same(item))]):
+            return
+    raise TimeoutError
+
+
 def comment(table, post, text):
     remarks = table.get_item(**consistent(post))["Item"]["remarks"]
     if len(remarks) >= 20:

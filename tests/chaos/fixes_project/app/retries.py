@@ -169,6 +169,17 @@ def refund_with_one_token(table, account, cents):
     raise TimeoutError
 
 
+def credit(table, account, cents):
+    for attempt in range(3):
+        with suppress(ClientError):
+            without_retries.transact_write_items(
+                TransactItems=[update(table, account, "ADD balance :cents", cents=cents)]
+            )
+            return
+        back_off(attempt)
+    raise TimeoutError
+
+
 def run_job(table, job):
     try:
         table.put_item(Item=key(job), **IF_NEW)

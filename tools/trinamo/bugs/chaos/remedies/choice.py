@@ -8,6 +8,7 @@ from trinamo.access.accesses import Action, table_of
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.bugs.chaos.kinds import OVERWRITTEN_ITEM, RACE
 from trinamo.bugs.chaos.pages.ranges import covers
+from trinamo.bugs.chaos.races.locks import versions_of
 from trinamo.bugs.chaos.records.batches import Arrival, arrival_of
 from trinamo.bugs.chaos.records.runs import Request, written
 from trinamo.bugs.chaos.remedies.other_writers import plain_writers
@@ -25,10 +26,37 @@ _OF_WRITES: Final = (
     RequestBehavior.INDEX_LAG,
     RequestBehavior.DUPLICATE_RECORDS,
 )
+_FIRST_TRANSACTIONS: Final = (
+    fixes.APPLY_ONCE,
+    fixes.KEEP_THE_CONDITION,
+    fixes.NEW_VALUE,
+    fixes.ONE_TOKEN,
+    fixes.REQUEST_ID,
+)
+_FIRST_LOCKS: Final = (fixes.OPTIMISTIC_LOCK, fixes.IN_PLACE, fixes.NUMBER, fixes.CHECK)
 
 
 def fitting_fix(call: ExaminedCall, kind: str, verdict: Verdict) -> Trial[str | None]:
     """Return the fix for a verdict, or None if the fix in the kind's `Explanation` fits."""
+    fix = yield from _usual_fix(call, kind, verdict)
+    return _next_step(call, verdict, fix or "") or fix
+
+
+def _next_step(call: ExaminedCall, verdict: Verdict, fix: str) -> str | None:
+    """Return another fix if the call already does what this one asks for."""
+    request, read = verdict.request, verdict.origin
+    if request.operation == "TransactWriteItems" and fix in _FIRST_TRANSACTIONS:
+        return fixes.SAME_TOKEN
+    if read and versions_of(request) and fix.startswith(_FIRST_LOCKS):
+        between = (
+            each for each in call.usual.since(read.address)[1:] if each in call.usual.before(request.address)
+        )
+        if any(each.is_read and each.items & read.items & request.items for each in between):
+            return fixes.VERSION_WITH_DATA
+    return None
+
+
+def _usual_fix(call: ExaminedCall, kind: str, verdict: Verdict) -> Trial[str | None]:
     request = verdict.request
     is_only_write = written(call.usual.requests).total() == 1
     if kind == RACE:

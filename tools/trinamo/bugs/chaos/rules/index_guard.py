@@ -10,17 +10,18 @@ A call whose transaction also checks a marker item is correct. Its read of the G
 
 from collections.abc import Iterator
 from functools import partial
+from itertools import product
 from typing import Final
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.statements import attributes_of
-from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.bugs.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.bugs.chaos.pages.paging import Pages
 from trinamo.bugs.chaos.pages.ranges import covers, made_up_item, reads_range
 from trinamo.bugs.chaos.records.arguments import scalars
 from trinamo.bugs.chaos.records.plans import Plan
-from trinamo.bugs.chaos.records.runs import Request
+from trinamo.bugs.chaos.records.runs import Request, items_written
 from trinamo.faults.behaviors import RequestBehavior
 
 
@@ -30,30 +31,32 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         # `finds_items_like` says whether such a read finds items in any test that chaos examines.
         is_always_empty = reads_range(read) and not (read.found or call.suite.finds_items_like(read))
         writes = [each for each in call.usual.since(read.address) if each.wrote]
-        if not (index and index.is_global and is_always_empty and writes):
-            continue
-        if not any(_has_marker(call, each, read) for each in writes):
+        if index and index.is_global and is_always_empty and writes:
             # The situation "made-up item" keeps this check apart from that of stale_read.py, which has the same
             # kind and site.
             yield Check(RequestBehavior.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
 
 
-def _has_marker(call: ExaminedCall, write: Request, read: Request) -> bool:
-    """Whether a transaction has a condition on a separate item that stands for the value which `read` has looked up.
+def writes_a_marker(call: ExaminedCall, plan: Plan, read: Request) -> Trial[bool]:
+    """Whether a later transaction has a condition on a separate item that stands for the value which `read` has looked up.
 
     The key of that item contains the value. Or it is a hash of the value: neither random, nor made of another argument.
     """
-    if Trait.TRANSACTION not in row_of(write.operation).traits or read.schema is None:
+    later = (each for each in (yield from call.run(plan, 0)).since(read.address) if each.wrote)
+    transactions = [each for each in later if Trait.TRANSACTION in row_of(each.operation).traits]
+    if not transactions or read.schema is None:
         return False
+    steady_keys = {id_.id for id_ in items_written((yield from call.run(plan, 1)).requests)}
     item = made_up_item(read)
     values = _texts([item[name] for name in read.schema.partition_key(read.accesses[0].index) or ()])
     arguments = _texts(call.subject.arguments)
-    for part in filter(_claims_or_limits, write.accesses):
-        attributes = attributes_of(part)
-        for id_, (row, _) in write.changes.items():
+    for write in transactions:
+        for part, (id_, (row, _)) in product(
+            filter(_claims_or_limits, write.accesses), write.changes.items()
+        ):
+            attributes = attributes_of(part)
             is_of_part = id_.table == part.table and row.key.items() <= attributes.items()
-            is_random = any(("tables", id_.table.name, name) in call.noise.values for name in row.key)
-            if is_of_part and not is_random and not covers(read, dict(attributes)):
+            if is_of_part and id_.id in steady_keys and not covers(read, dict(attributes)):
                 key = " ".join(_texts(row.key))
                 may_be_hash = part.action is Action.PUT and not any(each in key for each in arguments)
                 if may_be_hash or any(each in key for each in values):
@@ -72,6 +75,8 @@ def _texts(value: object) -> set[str]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
+    if (yield from writes_a_marker(call, Plan(), read)):
+        return None
     run = yield from call.run(Plan(Pages(read.address, ((1,),))))  # one page with one filler
     # A crash on a made-up item proves nothing. A call that still writes does not use the GSI as a check.
     if call.crashes(run) or not all(each.is_read for each in run.since(read.address)):
