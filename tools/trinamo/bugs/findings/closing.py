@@ -11,7 +11,7 @@ from trinamo.bugs.findings.pointers import is_javascript
 WRITERS_MAX: Final = 10
 
 _PRICE: Final = "A transaction must retry conflicts, and plain writes to its items must retry TransactionConflictException."
-_RETRIES: Final = "No AWS SDK retries a conflict. For a helper that does,"
+_RETRIES: Final = "No AWS SDK retries a conflict."
 _OWN_CLIENT: Final = (
     "trinamo.client retries conflicts itself, and raises OutcomeUnknown for an unknown outcome. Its version= and"
     " db.transaction() do most of a fix for you."
@@ -30,7 +30,9 @@ def closing_notes(bugs: Sequence[Group]) -> Iterator[str]:
         yield _PRICE + _other_writers(advising)
     retrying = [*advising, *(each for each in shown if fixes.RETRY in each.fix)]
     for helper in sorted({_helper(each) for each in retrying if not each.is_own_client}):
-        yield f"{_RETRIES} {helper}."  # it fits one line, so the command can be copied
+        yield _RETRIES + (
+            helper and f" For a helper that does, {helper}."
+        )  # it fits one line, so the command can be copied
     if any(each.is_own_client for each in shown):
         yield _OWN_CLIENT
 
@@ -45,4 +47,5 @@ def _other_writers(findings: Iterable[Finding]) -> str:
 def _helper(finding: Finding) -> str:
     if is_javascript(finding):
         return 'import `transact` from "trinamo/transact"'
-    return "run `trinamo explain transact.py > transact.py`"
+    is_python = any(line.path.endswith(".py") for line in finding.lines[:1])
+    return "run `trinamo explain transact.py > transact.py`" if is_python else ""

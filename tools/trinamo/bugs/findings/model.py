@@ -70,6 +70,8 @@ class Finding:
     table: str = ""
     cost: str = ""
     test: str = ""
+    other_tests: tuple[str, ...] = attrs.field(default=(), converter=tuple[str, ...])
+    """The tests without which `test` may not show it, such as that of caller B."""
     repeat: str = ""
     """A command that shows the finding again."""
     accept: str = ""

@@ -98,6 +98,7 @@ def _one_line_each(advice: Sequence[Group]) -> Iterator[Printed]:
         places = ", ".join(bug.place for bug in others[:_PLACES_MAX])
         more = f" and {len(others) - _PLACES_MAX:,} more" if len(others) > _PLACES_MAX else ""
         yield Printed(headline(first) + (printable(f"; also at {places}{more}") if others else ""))
+        yield from map(Printed, _request_without_line(first))
 
 
 def _fitted(bugs: Sequence[Group], html_flag: str, room: int, *, is_short: bool) -> list[Printed]:
@@ -159,6 +160,7 @@ def _by_kind(
             elif with_advice:
                 lines = 3 if bug.callers else 2
                 yield from map(Printed, _cut(f"{_short_heading(bug)}: ", bug.first.evidence, lines))
+                yield from map(Printed, _request_without_line(bug))
             else:
                 continue
             if len(fixes) > 1:
@@ -170,13 +172,17 @@ def _by_kind(
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
     first = bug.first
     yield _short_heading(bug)
-    if bug.line is None:
-        yield from _cut("    request:  ", first.request, 2)
+    yield from _request_without_line(bug)
     yield from _cut("    seen:     ", first.evidence, 2)
     for label, text in _differences(first.expected, first.actual).items():
         yield from _cut(f"    {label}:".ljust(14), text, outcome_lines)
     if first.repeat or first.test:
         yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
+
+
+def _request_without_line(bug: Group) -> list[str]:
+    """Without a line of code, only its request leads to a bug."""
+    return [] if bug.line else _cut("    request:  ", bug.first.request, 2)
 
 
 def _short_heading(bug: Group) -> str:
@@ -192,20 +198,31 @@ def _called_from(callers: Sequence[str]) -> str:
 
 def _differences(expected: Sequence[str], actual: Sequence[str]) -> dict[str, str]:
     """Return each side by its label, as one text that begins shortly before the first difference."""
+
     # Items, whose lines begin with "TABLE: ", come first. Long results would leave no room for them.
-    expected, actual = (
-        sorted(side, key=lambda each: " " in each.partition(": ")[0]) for side in (expected, actual)
-    )
+    # Among them, the first is the one that begins most like an item of the other side.
+    def in_order(side: Sequence[str], others: Sequence[str]) -> list[str]:
+        def rank(line: str) -> tuple[bool, int]:
+            shared = (_equal_length(line, other) for other in others if other != line)
+            return " " in line.partition(": ")[0], -max(shared, default=0)
+
+        return sorted(side, key=rank)
+
+    expected, actual = in_order(expected, actual), in_order(actual, expected)
     missing = "; ".join(each for each in expected if each not in actual)
     extra = "; ".join(each for each in actual if each not in expected)
     if expected and actual and bool(missing) != bool(extra):
         return {"missing": missing, "extra": extra}
     one, other = missing or "; ".join(expected), extra or "; ".join(actual)
-    equal = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
+    equal = _equal_length(one, other)
     if equal < _SHORT_WIDTH * 2 // 3:
         return {"expected": one, "actual": other}
     start = equal - _SHORT_WIDTH // 3
     return {"expected": f"...{one[start:]}", "actual": f"...{other[start:]}"}
+
+
+def _equal_length(one: str, other: str) -> int:
+    return len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
 
 
 def _cut(label: str, text: str, lines: int | None) -> list[str]:

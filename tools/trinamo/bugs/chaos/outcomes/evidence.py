@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from itertools import groupby
 from typing import Any, Final
 
@@ -16,6 +16,8 @@ from trinamo.bugs.chaos.outcomes.contrasts import contrasted
 from trinamo.bugs.chaos.records.facts import shortened, untyped
 from trinamo.bugs.chaos.records.runs import Request, Run
 from trinamo.bugs.findings.model import Finding, Step, comment_sign
+from trinamo.expressions import parse_update, print_tree
+from trinamo.expressions.syntax import UpdateTree
 
 REQUEST_LENGTH_MAX: Final = 260
 STEPS_MAX: Final = 8  # of one caller in a row
@@ -67,6 +69,9 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
         actual=actual,
         table=request.accesses[0].name if request.accesses else "",
         test=call.subject.test,
+        other_tests=sorted({each.sender.test for each in compared[1].of("B")} - {call.subject.test, ""})
+        if compared
+        else (),
         rule=_EARLIER_IDS.get(kind, ""),
         accept=f"{comment_sign(lines[0].path)} chaos: accept {kind}" if lines else "",
     )
@@ -91,38 +96,53 @@ def _updates(request: Request) -> tuple[str, ...]:
 def _steps(run: Run) -> Iterator[Step]:
     """Yield the steps of a race in their order: the requests of both callers, and each result after its caller's last
     request."""
+    changed = {name for each in run.requests for name in _changed_in_existing_items(each)}
     for caller, group in groupby(run.requests, lambda each: each.address.caller):
         requests = list(group)
         for sent in requests[:STEPS_MAX]:
-            yield Step(
-                caller, f"{sent.operation} {shortened(summary_of(sent))}", next(iter(sent.sender.lines), None)
-            )
+            text = summary_of(sent)
+            text = shortened(text if text == shortened(text) else summary_of(sent, changed))
+            yield Step(caller, f"{sent.operation} {text}", next(iter(sent.sender.lines), None))
         result = run.results.get(caller)
         # `passed` is set if only the outcome of a whole test is known, which is no step of a caller.
         if result is not None and result.passed is None and requests[-1] is run.of(caller)[-1]:
             yield Step(caller, shortened(result.text))
 
 
-def summary_of(request: Request) -> str:
-    """Say in a few words what a request has read or written."""
+def _changed_in_existing_items(request: Request) -> Iterator[str]:
+    for before, after in request.changes.values():
+        old, new = before.item or {}, after.item or {}
+        yield from (name for name in {**old, **new} if old and new and old.get(name) != new.get(name))
+
+
+def summary_of(request: Request, wanted: Collection[str] = ()) -> str:
+    """Say in a few words what a request has read or written. Of an item with `wanted` attributes, the others are left out."""
     if request.error:
         return f"fails with {request.error.code}"
     if writes := [part for part in request.accesses if part.writes]:
-        return "; ".join(_write_text(request, each) for each in writes)
+        return "; ".join(_write_text(request, each, wanted) for each in writes)
     if request.parameters.get("Select") == "COUNT":
         return f"counts {len(request.found)} items"
-    return f"reads {', '.join(_item_text(request, item) for item in request.found) or 'no item'}"
+    return f"reads {', '.join(_item_text(request, item, wanted) for item in request.found) or 'no item'}"
 
 
-def _item_text(request: Request, item: Mapping[str, Any]) -> str:
+def _item_text(request: Request, item: Mapping[str, Any], wanted: Collection[str]) -> str:
     """Return an item as text. The key comes first, because the end of a long item is cut off."""
     key = request.schema.key if request.schema else ()
-    return str(untyped({**{name: item[name] for name in key if name in item}, **item}))
+    names = [name for name in item if name in wanted] or item
+    shown = untyped({name: item[name] for name in (*key, *names) if name in item})
+    return str(shown) if len(shown) == len(item) else f"{str(shown)[:-1]}, ...}}"
 
 
-def _write_text(request: Request, part: Access) -> str:
+def _write_text(request: Request, part: Access, wanted: Collection[str]) -> str:
     """Return a write as text. An update expression is shown with its names and values filled in."""
     members, text = part.as_sent.members, quoted(part, "UpdateExpression")
+    if wanted and members.get("UpdateExpression"):
+        names, actions = members.get("ExpressionAttributeNames") or {}, parse_update(text).actions
+        kept = tuple(
+            each for each in actions if names.get(each.path.elements[0], each.path.elements[0]) in wanted
+        )
+        text = f"{print_tree(UpdateTree(kept))} ..." if 0 < len(kept) < len(actions) else text
     values = {
         name: repr(each) for name, each in untyped(members.get("ExpressionAttributeValues") or {}).items()
     }
@@ -131,4 +151,4 @@ def _write_text(request: Request, part: Access) -> str:
         (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
     ):
         text = text.replace(name, value)
-    return f"{part.action.lower()}s {_item_text(request, part.attributes or {})} {text}".strip()
+    return f"{part.action.lower()}s {_item_text(request, part.attributes or {}, wanted)} {text}".strip()

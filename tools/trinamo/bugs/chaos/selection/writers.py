@@ -47,6 +47,8 @@ class Writers:
             path = path_of(requests)
             self._kept[test, path] += 1
             if self._kept[test, path] <= PER_TEST_MAX:
+                for request in requests:  # a race with this call names the test that it needs
+                    request.sender = request.sender._replace(test=request.sender.test or test)
                 self._calls.setdefault((path, hash(repr([each.parameters for each in requests]))), requests)
 
     def of_items_in(self, requests: Call) -> list[Call]:

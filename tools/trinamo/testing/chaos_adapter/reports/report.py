@@ -1,6 +1,7 @@
 """Prepares a finding of the engine for a test's report, by adding the command with which the user can repeat it."""
 
 import os
+from collections.abc import Sequence
 
 import attrs
 import pytest
@@ -10,15 +11,15 @@ from trinamo.testing.pytest_hooks.kept_options import pytest_command
 from trinamo.testing.pytest_hooks.marks import allows_all_effects
 
 
-def finding_of(found: model.Finding, item: pytest.Item, *, follows_writer: bool = False) -> model.Finding:
-    """Return a finding of the engine for one of the tests that reach it.
+def finding_of(found: model.Finding, item: pytest.Item, earlier_writers: Sequence[str] = ()) -> model.Finding:
+    """Return a finding of the engine for the test that shows it.
 
-    Its command works in the folder in which pytest was started. With `follows_writer`, the test may need an earlier test's data.
+    Its command works in the folder in which pytest was started. The test may need the data of `earlier_writers`.
     """
     config = item.config
     # If the finding's own test is not enough, as for a race with another test's call, the command selects the same tests as
     # this run.
-    needs_others = follows_writer or found.may_need_other_test
+    needs_others = earlier_writers or found.may_need_other_test
     tests = _named_tests(config) if needs_others else [_from_start(found.test, item)]
     flags = ["--dynamodb-chaos-allow-effects"] if allows_all_effects(config) else []
     if upstream := config.getoption("--dynamodb-upstream"):
@@ -28,7 +29,8 @@ def finding_of(found: model.Finding, item: pytest.Item, *, follows_writer: bool 
     flags.append(f"--dynamodb-chaos-only={found.kind}")
     # The variant for report files leaves out the values of the project's options and parameters.
     command, in_files = pytest_command(item, tests, flags), pytest_command(item, tests, flags, for_file=True)
-    return attrs.evolve(found, test=item.nodeid, repeat=command, repeat_in_files=in_files)
+    others = (*earlier_writers, *found.other_tests)
+    return attrs.evolve(found, test=item.nodeid, other_tests=others, repeat=command, repeat_in_files=in_files)
 
 
 def _from_start(test: str, item: pytest.Item) -> str:
