@@ -70,6 +70,8 @@ class Finding:
     table: str = ""
     cost: str = ""
     test: str = ""
+    is_only_reached: bool = False
+    """Whether `test` only sends the request, and another test has shown the bug. Then `test` does not fail."""
     other_tests: tuple[str, ...] = attrs.field(default=(), converter=tuple[str, ...])
     """The tests without which `test` may not show it, such as that of caller B."""
     repeat: str = ""

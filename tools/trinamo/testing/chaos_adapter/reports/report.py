@@ -12,7 +12,7 @@ from trinamo.testing.pytest_hooks.marks import allows_all_effects
 
 
 def finding_of(found: model.Finding, item: pytest.Item, earlier_writers: Sequence[str] = ()) -> model.Finding:
-    """Return a finding of the engine for the test that shows it.
+    """Return a finding of the engine for one of the tests that reach it.
 
     Its command works in the folder in which pytest was started. The test may need the data of `earlier_writers`.
     """
@@ -30,7 +30,14 @@ def finding_of(found: model.Finding, item: pytest.Item, earlier_writers: Sequenc
     # The variant for report files leaves out the values of the project's options and parameters.
     command, in_files = pytest_command(item, tests, flags), pytest_command(item, tests, flags, for_file=True)
     others = (*earlier_writers, *found.other_tests)
-    return attrs.evolve(found, test=item.nodeid, other_tests=others, repeat=command, repeat_in_files=in_files)
+    return attrs.evolve(
+        found,
+        test=item.nodeid,
+        is_only_reached=found.test != item.nodeid,
+        other_tests=others,
+        repeat=command,
+        repeat_in_files=in_files,
+    )
 
 
 def _from_start(test: str, item: pytest.Item) -> str:
