@@ -1,4 +1,4 @@
-"""Chaos pauses its tracer inside the SDK, and collects garbage rarely. It still sees the side effects there."""
+"""Chaos sees the calls and side effects inside the SDK, and those of garbage, which it collects rarely."""
 
 import gc
 import re

@@ -61,9 +61,6 @@ class ThreadWork:
     def __call__(self, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         self.thread = threading.current_thread()
-        # The sensor of database drivers is a profile function, which `threading` sets only in new threads.
-        if sys.getprofile() is None:  # a pool's thread may be older than that sensor
-            sys.setprofile(threading.getprofile())
         token = current_caller.set(self._caller)
         try:
             return self._function(*arguments, **named)

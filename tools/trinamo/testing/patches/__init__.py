@@ -31,6 +31,7 @@ There is one file for each library or concern:
     frames, pytest_frames       tell a user's frames from those of Python, the SDKs and pytest
     own_client                  registers with the interception point of `trinamo.client`
     web_frameworks, flask       the requests of Starlette and Django, Django's transactions, and Flask's contexts
+    monitoring                  reports the starts, calls and ends of functions in all threads
     coverage                    the lines that coverage.py has measured
     allure, rerunfailures       other plugins of pytest, as far as chaos must work with them
     model_cache                 lets botocore's sessions share their models

@@ -7,7 +7,7 @@
 After the ordinary run, chaos repeats a call many times, or reruns the whole test (`trinamo.bugs.chaos` has these terms). It can undo
 the PutItem, but it cannot take back a mail. This package keeps it from sending more mails:
 
-1. Just before `send_receipt` connects, a *sensor* notices it. A sensor is an audit hook, a patch or a profile function. It
+1. Just before `send_receipt` connects, a *sensor* notices it. A sensor is an audit hook, a patch or a callback of `sys.monitoring`. It
    reports a *contact*: a use of something outside Python's objects, such as a file, a socket, a process or a database.
 2. A *listener* gets the contact, and decides whether it is a *side effect*. The connection is one. A write to a log or to
    `tmp_path` is not, and neither is a request to Trinamo. The `Watch` of the test records the effect with its lines.

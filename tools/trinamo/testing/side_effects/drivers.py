@@ -1,34 +1,35 @@
 """Senses the database drivers that do not use Python's sockets.
 
-A driver with a layer of Python is patched. The classes of a driver in C cannot be patched, so a profile function
-(`sys.setprofile`) sees their calls. That slows Python down, so it is only set while such a driver may be used.
+A driver with a layer of Python is patched. The classes of a driver in C cannot be patched, so `sys.monitoring`
+reports every call. That slows Python down, so it is only on while such a driver may be used.
 
 SQLite is a special case. A database in memory or in a temporary folder is the test's *own*, and using it is no side effect.
 Chaos must still learn of it during repeats, because it has locks that may prevent a race.
 
-Python calls a profile function with the event `c_call` just before each function in C. `_profile` then recognizes a
-driver's function by its package and its name. Two audit events tell the path of each SQLite connection.
+`_on_call` recognizes a driver's function by its package and its name. Two audit events tell the path of each SQLite connection.
 """
 
 import functools
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from os import fsdecode
-from types import FrameType
+from types import BuiltinFunctionType, CodeType, MethodDescriptorType
 from typing import Any, Final
 from urllib.parse import parse_qs, unquote, urlsplit
 
+from trinamo.testing.patches.monitoring import set_callback
 from trinamo.testing.side_effects.contacts import (
     Contact,
     ContactReach,
     before_library_call,
+    listeners,
     on_audit_event,
     sense,
 )
 from trinamo.testing.side_effects.files import Files, shown
-from trinamo.testing.side_effects.origins import is_housekeeping
+from trinamo.testing.side_effects.origins import is_housekeeping, is_tool
 from trinamo.testing.side_effects.paths import realpath
 
 CONNECTIONS_MAX: Final = 10_000
@@ -62,6 +63,7 @@ _COMMANDS: Final = (
 )  # fmt: skip
 """A function of such a driver reaches the database if its name begins with one of these."""
 _SQLITE_COMMANDS: Final = ("execute", "commit", "blobopen", "backup")
+_FUNCTIONS_IN_C: Final = (BuiltinFunctionType, MethodDescriptorType)
 _OWN_DATABASE: Final = Contact("uses a database of the test", ContactReach.TEST, may_lock=True)
 
 
@@ -77,13 +79,9 @@ class Drivers:
         self._is_needed = False
         """Whether a driver in C has been imported, or an SQLite database outside the test has been opened."""
         self._senses: ContactReach | None = None
-        """What `profiling` has asked for: `OUTSIDE`, or `TEST` to include the test's own databases. None outside that block."""
-        self.profile = self._profile
-        """One bound method for all uses, so that `is` recognizes it."""
+        """`OUTSIDE`, or `TEST` to include the test's own databases. None before the first test, so that imports stay fast."""
 
     def install(self) -> None:
-        # This sets the profile function in the thread that connects.
-        before_library_call("psycopg2:connect", lambda *_: self._begin_if_needed())
         on_audit_event("import", self._on_import)
         on_audit_event("sqlite3.connect", self._on_connect)
         on_audit_event("sqlite3.connect/handle", self._on_connected)
@@ -99,65 +97,39 @@ class Drivers:
         # A session only collects these changes. A later commit would store those of all repeats.
         before_library_call("sqlalchemy.orm.session:Session.add,delete,merge", self._on_session)
 
-    def profile_new_threads(self) -> None:
-        """From now on, see the drivers in C in each thread that starts, if such a driver is in use."""
-        self._is_needed |= any(each in sys.modules for each in _IN_C)
-        self._begin_if_needed()
-
     @contextmanager
-    def profiling_new_threads(self) -> Iterator[None]:
-        """See the drivers in C in the threads that start in the block. Later threads are not slowed down."""
-        was_needed, of_threads, of_this_thread = self._is_needed, threading.getprofile(), sys.getprofile()
-        self.profile_new_threads()
-        try:
-            yield
-        finally:
-            self._is_needed = was_needed
-            threading.setprofile(of_threads)
-            if of_this_thread is None:
-                sys.setprofile(None)
-
-    @contextmanager
-    def profiling(self, *, senses_locks: bool) -> Iterator[None]:
-        """See the drivers in C, in this thread and in new ones. With `senses_locks`, also the test's own SQLite databases."""
+    def sensing(self, *, senses_locks: bool) -> Iterator[None]:
+        """See the drivers in C from now on. With `senses_locks`, also see the test's own SQLite databases in the block."""
         previous, self._senses = self._senses, ContactReach.TEST if senses_locks else ContactReach.OUTSIDE
-        earlier_profiler = sys.getprofile()
-        if senses_locks and earlier_profiler is not self.profile:
-            sys.setprofile(None)  # a thread has only one profile function, and a hidden run needs ours
-        self._begin_if_needed()
+        self._is_needed |= any(each in sys.modules for each in _IN_C)
+        self._switch()
         try:
             yield
         finally:
-            self._senses = previous
-            if earlier_profiler is not self.profile and (senses_locks or sys.getprofile() is self.profile):
-                sys.setprofile(None)
-                # Put back the user's profiler, if any. That of cProfile is no function, and is set by its method `enable`.
-                getattr(earlier_profiler, "enable", lambda: sys.setprofile(earlier_profiler))()
+            self._senses = previous or ContactReach.OUTSIDE  # a thread may outlive its test
+            self._switch()
 
-    def _begin_if_needed(self) -> None:
-        """Set the profile function if a driver needs it, unless another profiler is active.
+    @contextmanager
+    def sensing_temporarily(self) -> Iterator[None]:
+        """See the drivers in C in the block. Later code is not slowed down."""
+        before = self._is_needed, self._senses
+        try:
+            with self.sensing(senses_locks=self._senses is ContactReach.TEST):
+                yield
+        finally:
+            self._is_needed, self._senses = before
+            self._switch()
 
-        The main thread gets it only within `profiling`. Other threads always get it, because a worker may have started long before
-        the test.
-        """
-        senses_own_databases = self._senses is ContactReach.TEST and bool(self._connections)
-        if not (self._is_needed or senses_own_databases):
-            return
-        if threading.getprofile() is None:
-            threading.setprofile(self._begin_thread)
-        is_main = threading.current_thread() is threading.main_thread()
-        if sys.getprofile() is None and (self._senses is not None or not is_main):
-            sys.setprofile(self.profile)
-
-    def _begin_thread(self, frame: FrameType, event: str, argument: Any) -> None:
-        """The first profile function of a new thread. It installs the real one, except in Trinamo's own threads."""
-        is_cluster = threading.current_thread().name in ("trinamo", "trinamo-progress")
-        sys.setprofile(None if is_cluster else self.profile)
+    def _switch(self) -> None:
+        """Turn the reports of calls on if a driver needs them, and otherwise off."""
+        senses_own_databases = self._senses is ContactReach.TEST and self._connections
+        is_on = listeners and self._senses is not None and (self._is_needed or senses_own_databases)
+        set_callback(sys.monitoring.events.CALL, self._on_call if is_on else None)
 
     def _on_import(self, module: str, *_: Any) -> None:
         if module.partition(".")[0] in _IN_C:
             self._is_needed = True
-            self._begin_if_needed()
+            self._switch()
 
     def _on_connect(self, database: Any) -> Contact | None:
         """Judge the path of a new SQLite connection, and keep its contact for `_on_connected`."""
@@ -181,7 +153,7 @@ class Drivers:
             if len(self._connections) > CONNECTIONS_MAX:
                 own_databases = (key for key, each in self._connections.items() if each is _OWN_DATABASE)
                 del self._connections[next(own_databases, next(iter(self._connections)))]
-            self._begin_if_needed()
+            self._switch()
 
     def _on_session(self, session: Any, *_: Any) -> Contact | None:
         """Return the contact for a change to a session of SQLAlchemy."""
@@ -195,40 +167,38 @@ class Drivers:
                 return _OWN_DATABASE
         return Contact("changes a session of SQLAlchemy", may_lock=True)
 
-    def _profile(self, frame: FrameType, event: str, function: Any) -> None:
+    def _on_call(
+        self,
+        _code: CodeType,
+        _offset: int,
+        function: Any,
+        first: Any,
+        is_finalizing: Callable[[], bool] = sys.is_finalizing,
+    ) -> object:
+        """Runs before each call in any thread. `first` is its first argument."""
         __tracebackhide__ = True
-        if event == "c_call" and function.__name__.startswith(_COMMANDS) and (contact := self._of(function)):
-            try:
+        if is_finalizing():  # Python is clearing the globals of modules, also of this one
+            return None
+        if is_tool(str(sys._getframe(1).f_globals.get("__name__"))):
+            return sys.monitoring.DISABLE  # the cluster's code keeps its speed
+        kind = type(function)  # `isinstance` would evaluate a lazy proxy
+        if not listeners:
+            self._switch()
+        elif issubclass(kind, _FUNCTIONS_IN_C) and function.__name__.startswith(_COMMANDS):
+            owner = first if kind is MethodDescriptorType else function.__self__
+            if contact := self._of(function, owner):
                 sense(lambda: contact)
-            except BaseException:
-                self._resume_after_error(frame)
-                raise
+        return None
 
-    def _of(self, function: Any) -> Contact | None:
+    def _of(self, function: Any, owner: Any) -> Contact | None:
         """Return the contact that a call of a function in C makes, or None if it reaches no database."""
-        owner = function.__self__
         kind: Any = type(owner)
-        driver = _driver_of(kind, function.__module__)
+        driver = _driver_of(kind, getattr(function, "__module__", None))
         if driver != "sqlite3":
             return Contact(f"uses {driver.lstrip('_')}", may_lock=True) if driver else None
         is_command = function.__name__.startswith(_SQLITE_COMMANDS)
         # The owner of the method is a connection, or a cursor, which has its `connection`.
         return self._connections.get(id(getattr(owner, "connection", owner))) if is_command else None
-
-    def _resume_after_error(self, frame: FrameType) -> None:
-        """Set the profile function again at the next line, through a trace function that runs once.
-
-        Python removes a profile function that raises. Without it, a `finally` block could reach the database.
-        """
-        previous, of_frame = sys.gettrace(), frame.f_trace
-
-        def resume(*_: Any) -> None:
-            sys.setprofile(self.profile)
-            sys.settrace(previous)
-            frame.f_trace = of_frame
-
-        frame.f_trace = resume
-        sys.settrace(resume)
 
 
 @functools.lru_cache(1_000)

@@ -4,6 +4,7 @@ import functools
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
+from trinamo.testing.patches.monitoring import tool_id
 from trinamo.testing.side_effects import processes
 from trinamo.testing.side_effects.contacts import Contact, listeners
 from trinamo.testing.side_effects.drivers import Drivers
@@ -14,6 +15,7 @@ from trinamo.testing.side_effects.sockets import Sockets
 @functools.cache
 def install_sensors() -> tuple[Files, Sockets, Drivers]:
     """Install all sensors, once for the process. Return those that have state."""
+    tool_id()  # refuse now if none is free, and not in the middle of a test
     files = Files()
     sensors = files, Sockets(), Drivers(files)
     for each in sensors:
@@ -24,11 +26,11 @@ def install_sensors() -> tuple[Files, Sockets, Drivers]:
 
 @contextmanager
 def contacts_to(listener: Callable[[Contact], None]) -> Iterator[None]:
-    """Report contacts during the block. Drivers in C are seen only in the threads that start in it."""
+    """Report contacts during the block."""
     _, _, drivers = install_sensors()
     listeners.append(listener)
     try:
-        with drivers.profiling_new_threads():
+        with drivers.sensing_temporarily():
             yield
     finally:
         listeners.remove(listener)

@@ -11,7 +11,7 @@
    call needs reruns of its whole test. `deposit` has neither, so it becomes a *candidate*.
 3. Most candidates are like those of other tests. A call's *profile* sums up the form of its requests, and its *demand* is what
    an examination of it would add. The second pass chooses a candidate only if earlier ones have not met that demand.
-4. In the hidden run, a trace function catches `deposit` at its entry. The function, its arguments and the objects that it can
+4. In the hidden run, `sys.monitoring` catches `deposit` at its entry. The function, its arguments and the objects that it can
    reach are saved as an *invocation*, from which each repeat begins.
 
 A *partner* is another call that can be the second caller of a race. A *remainder* is the part of a response that says that work

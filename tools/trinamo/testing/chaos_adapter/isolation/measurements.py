@@ -5,7 +5,6 @@ as covered that no test reaches, and would add results and properties a second t
 """
 
 import sys
-import warnings
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
@@ -53,6 +52,4 @@ def _without_coverage() -> Iterator[None]:
     try:
         yield
     finally:
-        # Chaos replaces coverage.py's trace function to catch calls at their entries. `stop` would warn of that.
-        with warnings.catch_warnings(action="ignore"):
-            other.stop()
+        other.stop()

@@ -3,7 +3,7 @@
 The repeats of a call are made at its entry, before its first line. So they see the mocks, variables and frozen time that the call
 itself sees. Afterwards the test goes on as if nothing had happened.
 
-The tracer calls `on_entry` for each call of the test. Every call is saved, because it may be a partner of a later one. For
+`on_entry` gets each call of the test. Every call is saved, because it may be a partner of a later one. For
 a chosen call, `_examine` opens a `Session` of the engine, and waits until that ends. Meanwhile the session calls
 `_make_call` for each repeat, and `answer` gives it the requests of the repeats.
 """
@@ -166,7 +166,7 @@ class Examination:
         return handle(request)
 
     def on_entry(self, frame: FrameType) -> None:
-        """Called by the tracer before the first line of a function. It examines the call, if that is a chosen one."""
+        """Called before the first line of a function. It examines the call, if that is a chosen one."""
         stack = self._process.calls.sources.stack(frame)
         if (
             stack.entry is not frame or stack.in_trigger
