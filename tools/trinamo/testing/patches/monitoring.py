@@ -44,7 +44,7 @@ def set_callback(event: int, callback: Callable[..., object] | None) -> None:
         _callbacks.pop(event, None)
     else:
         _callbacks[event] = callback
-        monitoring.register_callback(tool, event, callback)
+    monitoring.register_callback(tool, event, callback)
     # Another thread may change them meanwhile. A lock would be a point at which a simulation switches threads.
     while monitoring.get_events(tool) != (events := sum(_callbacks)):
         monitoring.set_events(tool, events)
