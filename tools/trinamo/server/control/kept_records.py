@@ -14,7 +14,6 @@ from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.server.control.live_cluster import LiveCluster, everywhere
 from trinamo.server.control.quiescence import Places, finish_work
-from trinamo.server.triggers.blockages import blockage_text, next_step
 from trinamo.world.spool import Spool
 
 _log = Logger("trinamo.cluster")
@@ -91,10 +90,10 @@ def _refusal(behind: Tree, *, is_named: bool) -> str:
     if not behind["blocked"]:
         return f"{problem}. Stop the writers, and try again when it has caught up"
     shard, remedy = behind["blocked"][0], "Repair its handler"
-    if (step := next_step(behind["name"], shard)) is not None:
+    if (step := shard["next_step"]) is not None:
         goal = "skip the record" if shard["record"] else "find the record to skip"
         remedy += f", or {goal} with `{_command(*step, account=behind['account'])}`"
-    return f"{problem}. {remedy}, and try again. It is blocked because {blockage_text(shard)}"
+    return f"{problem}. {remedy}, and try again. It is blocked because {shard['cause']}"
 
 
 def _command(verb: str, arguments: Sequence[str], account: str | None = None) -> str:

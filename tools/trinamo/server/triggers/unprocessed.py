@@ -18,6 +18,7 @@ from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.calls import call
+from trinamo.server.triggers.blockages import blockage_text, next_step
 from trinamo.server.triggers.checkpoints import FINISHED, Ask
 from trinamo.server.triggers.consumer import Consumer
 from trinamo.server.triggers.discards import RECORDS_MAX, SIZE_MAX, DiscardedRecords
@@ -101,7 +102,11 @@ class UnprocessedRecords:
                 ) from error
             if batches != []:
                 names = {"name": trigger.name, "stored_name": trigger.stored_name, "account": trigger.account}
-                behind.append(names | {"batches": batches, "blocked": trigger.blockages.show()})
+                blocked = [
+                    each | {"cause": blockage_text(each), "next_step": next_step(trigger.name, each)}
+                    for each in trigger.blockages.show()
+                ]
+                behind.append(names | {"batches": batches, "blocked": blocked})
         return behind
 
     async def _ask(
