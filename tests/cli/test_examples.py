@@ -87,6 +87,8 @@ def prepare(server: Server, path: str) -> None:
             )
     if created != "orders":
         client.put_item(TableName="orders", Item=ORDER)
+    if path == "backfill":
+        Path("keys.py").write_text("def backfill(order): return {'gpk': order['customer']}", encoding="utf-8")
     if path in ("item delete", "split"):
         second = {**ORDER, "placed": {"N": "2"}, "lines": {"L": []}}
         client.put_item(TableName="orders", Item=second)
