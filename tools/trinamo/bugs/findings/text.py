@@ -173,7 +173,9 @@ def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
     first = bug.first
     yield _short_heading(bug)
     yield from _request_without_line(bug)
-    yield from _cut("    seen:     ", first.evidence, 2)
+    yield from _cut(
+        "    seen:     ", first.evidence, 2 if bug.line else 4
+    )  # it then also says how to get a line
     for label, text in _differences(first.expected, first.actual).items():
         yield from _cut(f"    {label}:".ljust(14), text, outcome_lines)
     if first.repeat or first.test:

@@ -8,9 +8,10 @@ from trinamo.access.accesses import Action, table_of
 from trinamo.bugs.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.bugs.chaos.kinds import OVERWRITTEN_ITEM, RACE
 from trinamo.bugs.chaos.pages.ranges import covers
-from trinamo.bugs.chaos.races.locks import versions_of
+from trinamo.bugs.chaos.races.locks import may_lock
 from trinamo.bugs.chaos.records.batches import Arrival, arrival_of
 from trinamo.bugs.chaos.records.runs import Request, written
+from trinamo.bugs.chaos.records.writes import compares_values
 from trinamo.bugs.chaos.remedies.other_writers import plain_writers
 from trinamo.bugs.chaos.remedies.races import for_race
 from trinamo.bugs.chaos.remedies.retries import for_lost_answer
@@ -47,7 +48,7 @@ def _next_step(call: ExaminedCall, verdict: Verdict, fix: str) -> str | None:
     request, read = verdict.request, verdict.origin
     if request.operation == "TransactWriteItems" and fix in _FIRST_TRANSACTIONS:
         return fixes.SAME_TOKEN
-    if read and versions_of(request) and fix.startswith(_FIRST_LOCKS):
+    if read and compares_values(request) and may_lock(request) and fix.startswith(_FIRST_LOCKS):
         between = (
             each for each in call.usual.since(read.address)[1:] if each in call.usual.before(request.address)
         )
