@@ -92,7 +92,7 @@ def _refusal(behind: Tree, *, is_named: bool) -> str:
     shard, remedy = behind["blocked"][0], "Repair its handler"
     if (step := shard["next_step"]) is not None:
         goal = "skip the record" if shard["record"] else "find the record to skip"
-        remedy += f", or {goal} with `{_command(*step, account=behind['account'])}`"
+        remedy += f", or {goal} with `{_command(step[0], step[1], behind['account'])}`"
     return f"{problem}. {remedy}, and try again. It is blocked because {shard['cause']}"
 
 
