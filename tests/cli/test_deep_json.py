@@ -2,7 +2,7 @@
 
 import pytest
 
-from cli.test_fault import error_of
+from cli.admin.test_fault import error_of
 from dynamodb.support.server import serving
 from gateway.http.test_control import HERE, TYPE, change
 from trinamo.base.nesting import DEPTH_MAX, TooDeep, load_json

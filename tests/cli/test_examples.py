@@ -12,10 +12,10 @@ from pathlib import Path
 import click
 import pytest
 
+from cli.admin.test_blocked_triggers import block, blockable_project
 from cli.calls import output_of, run_in_process
 from cli.conftest import use_server
-from cli.test_blocked_triggers import block, blockable_project
-from cli.test_dev import running
+from cli.serve.test_dev import running
 from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
 from migration.directories import unpack

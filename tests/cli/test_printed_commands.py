@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from cli.calls import output_of, run_in_process
-from cli.test_seed_advice import _project  # noqa: F401
+from cli.serve.test_seed_advice import _project  # noqa: F401
 from cli.test_terminal import shown
 from dynamodb.support.server import serving
 from trinamo.base.commands import ServerCommands

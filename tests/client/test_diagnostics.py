@@ -4,7 +4,7 @@ import traceback
 
 import pytest
 
-from client.test_credential_outages import Cloud
+from client.aws.test_credential_outages import Cloud
 from trinamo.client import DynamoError, connect
 
 

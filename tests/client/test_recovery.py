@@ -13,7 +13,7 @@ import botocore.session
 import botocore.utils
 import pytest
 
-from client.aws import allow_instance_metadata
+from client.aws.substitute import allow_instance_metadata
 from trinamo.client import Add, Attr, ClientError, Policy, Set, SystemEnvironment, connect
 
 ATTEMPTS = 3

@@ -9,7 +9,7 @@ from typing import Annotated
 import pydantic
 import pytest
 
-from client.test_failed_converters import WrongKey
+from client.codec.test_failed_converters import WrongKey
 from trinamo.client import Converter, EpochSeconds, connect
 from trinamo.testing import cluster
 

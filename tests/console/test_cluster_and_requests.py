@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from cli.test_blocked_triggers import TEMPLATE
+from cli.admin.test_blocked_triggers import TEMPLATE
 from console.browser import Browser
 from console.calls import PROGRAM, make_table, put
 from dynamodb.support.server import Server, serving

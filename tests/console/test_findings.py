@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from cli.test_run import PRELUDE, TEMPLATE, TRINAMO
+from cli.run.test_run import PRELUDE, TEMPLATE, TRINAMO
 from console.finding_picture import report_of_recipe
 from console.test_advice import MARKUP
 

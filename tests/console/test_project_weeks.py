@@ -10,7 +10,7 @@ import boto3
 import pytest
 
 from cli.calls import output_of, run_in_process
-from cli.test_dev import error_of
+from cli.serve.test_dev import error_of
 from dynamodb.support.server import DEV, command, serving, wait_until
 from server.test_initial_changes import EU, TTL, US, template
 from server.test_project_load import unnamed, write

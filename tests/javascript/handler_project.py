@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cli.test_python_handlers import TEMPLATE, WAIT_S, ride, write
+from cli.serve.test_python_handlers import TEMPLATE, WAIT_S, ride, write
 from dynamodb.support.server import serving, wait_until
 
 # Even if the redirect fails, no request can leave this machine.

@@ -9,9 +9,9 @@ from typing import ClassVar
 
 import pytest
 
-from cli.backfill_functions import FunctionTests
 from cli.calls import output_of, run_in_process
 from cli.conftest import use_server
+from cli.data.backfill_functions import FunctionTests
 from dynamodb.support.server import command, serving, wait_until
 from javascript.workspace import ROOT
 from own_settings import neutral_environment

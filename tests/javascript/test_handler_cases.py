@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from cli.test_python_handlers import WAIT_S, client_of
+from cli.serve.test_python_handlers import WAIT_S, client_of
 from dynamodb.support.server import command, serving, wait_until
 from javascript.handler_cases.steps import play
 from javascript.workspace import Project

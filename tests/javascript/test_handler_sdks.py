@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cli.test_python_handlers import client_of, ride, wait_for_output, write
+from cli.serve.test_python_handlers import client_of, ride, wait_for_output, write
 from javascript.handler_project import call, running
 from javascript.workspace import npm
 from s3.moto_server import serving_s3

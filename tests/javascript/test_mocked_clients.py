@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from chaos.corpus.running import SARIF, _run_javascript
-from chaos.deployment.deploying import allow, function, table
+from bugs.chaos.corpus.running import SARIF, _run_javascript
+from bugs.chaos.deployment.deploying import allow, function, table
 from templates.declaring import Project
 from testing.chaos.chaos_runs import _found
 

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 import pytest
 import trio
 
-from cli.test_triggers import listening
+from cli.serve.test_triggers import listening
 from dynamodb.support.backing_up import ARN
 from server.test_sandboxes import NAMESPACES, TABLE, Client, item, outside
 from trinamo.gateway.control_errors import BadControlRequest

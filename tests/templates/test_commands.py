@@ -9,7 +9,7 @@ import boto3
 import pytest
 
 from cli.calls import error_of, run_in_process
-from cli.test_dev import running
+from cli.serve.test_dev import running
 from templates.declaring import KEYED, Project, resource
 from trinamo.testing import cluster_in_thread
 

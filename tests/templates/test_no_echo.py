@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from findings.test_commands import PROGRAMS
+from bugs.findings.test_commands import PROGRAMS
 from server.test_initial_changes import stream, tags, template
 from testing.fresh_project import python_run
 from trinamo.cli.main import run

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from cli.test_python_handlers import WAIT_S, client_of
+from cli.serve.test_python_handlers import WAIT_S, client_of
 from dynamodb.support.server import serving, wait_until
 from testing.fresh_project import pytest_run, write
 from testing.test_template_functions import COMMON, TEMPLATE

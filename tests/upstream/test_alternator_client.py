@@ -5,7 +5,8 @@ from contextlib import asynccontextmanager
 import pytest
 import trio
 
-from client import test_items, test_reading, test_streams, test_typed_items
+from client import test_streams
+from client.calls import test_items, test_reading, test_typed_items
 from client.stage import Stage
 from trinamo.client import Index, Stream, ValidationError, connect
 from upstream.alternator import alternator

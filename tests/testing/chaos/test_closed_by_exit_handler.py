@@ -2,7 +2,7 @@
 
 import pytest
 
-from findings.test_commands import APP, TEMPLATE
+from bugs.findings.test_commands import APP, TEMPLATE
 from testing.fresh_project import pytest_run, write
 
 STORE = """

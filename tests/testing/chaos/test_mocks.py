@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from chaos.deployment.deploying import allow, function, table
+from bugs.chaos.deployment.deploying import allow, function, table
 from testing.chaos.chaos_runs import run
 from testing.fresh_project import python_run
 

@@ -1,4 +1,4 @@
-"""A suite has the findings that its tests have alone. tests/chaos/test_selection.py has the same property for the engine."""
+"""A suite has the findings that its tests have alone. tests/bugs/chaos/test_selection.py has the same property for the engine."""
 
 import subprocess
 import sys
