@@ -2,7 +2,6 @@
 
 import random
 from collections.abc import Callable
-from typing import TypeVar
 
 import attrs
 
@@ -11,8 +10,6 @@ from trinamo.lsm import AppliedState, Kind, MemoryStorage, ReplicaRecord, Store
 from trinamo.raft.entry import Entry, EntryKind
 from trinamo.sim.world.storage import SimulatedStorage
 from trinamo.world import Batch, Durability, Family, Storage
-
-T = TypeVar("T")
 
 STORAGES: dict[str, Callable[[], Storage]] = {
     "memory": MemoryStorage,
@@ -31,7 +28,7 @@ class RacingStorage(SimulatedStorage):
         super().__init__(random.Random(0), Durability.FSYNC)
         self.meanwhile: Callable[[], None] = lambda: None
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         result = work()
         self.meanwhile()
         return result

@@ -5,7 +5,6 @@ import resource
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 import trio
@@ -17,7 +16,6 @@ from trinamo.lsm.commit import DISMISSED_MAX
 from trinamo.sim.world.storage import SimulatedStorage
 from trinamo.world import Batch, Durability, Family, Storage
 
-T = TypeVar("T")
 P1, P2 = PartitionId(1), PartitionId(2)
 
 
@@ -29,7 +27,7 @@ class GatedStorage(SimulatedStorage):
         self.started = 0
         self.gate = trio.Semaphore(0)
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         self.started += 1
         await self.gate.acquire()
         return await super().run(work)

@@ -4,7 +4,7 @@ import tracemalloc
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import attrs
 import pytest
@@ -34,7 +34,6 @@ from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapsh
 from trinamo.wire import Message
 from trinamo.world.spool import Spool
 
-R = TypeVar("R", bound=Message)
 G = KeyAttribute("g", "S")
 BY_G = IndexSpec("by-g", (G,), (), Projection("ALL"))
 
@@ -47,7 +46,7 @@ class LossyRouter(Router):
         super().__init__(one.world.clock, one.world.random, one.system, one.host, one.view)
         self._kind, self._left = kind, nth
 
-    async def call(self, route: PartitionRecord, request: Request[R]) -> R:
+    async def call[R: Message](self, route: PartitionRecord, request: Request[R]) -> R:
         answer = await super().call(route, request)
         if isinstance(request, self._kind):
             self._left -= 1
@@ -64,7 +63,7 @@ class RecordingRouter(Router):
         super().__init__(one.world.clock, one.world.random, one.system, one.host, one.view)
         self.written: list[int] = []
 
-    async def call(self, route: PartitionRecord, request: Request[R]) -> R:
+    async def call[R: Message](self, route: PartitionRecord, request: Request[R]) -> R:
         if isinstance(request, Fill):
             self.written.append(sum(len(item) for _, _, item in request.rows))
         return await super().call(route, request)
@@ -294,7 +293,7 @@ class SplittingRouter(Router):
         self._cluster = cluster
         self._reads = 0
 
-    async def call(self, route: PartitionRecord, request: Request[R]) -> R:
+    async def call[R: Message](self, route: PartitionRecord, request: Request[R]) -> R:
         if isinstance(request, Read):
             self._reads += 1
             if self._reads == 2:

@@ -23,7 +23,7 @@ operators has too many operators, redundant parentheses, or a syntax error; it i
 """
 
 from collections.abc import Callable
-from typing import Final, Literal, TypeVar, cast
+from typing import Final, Literal, cast
 
 from trinamo.expressions import errors
 from trinamo.expressions.errors import ExpressionError
@@ -54,8 +54,6 @@ _COMPARATORS: Final = ("=", "<>", "<", "<=", ">", ">=")
 _CONDITION_KEYWORDS: Final = frozenset({"AND", "OR", "NOT", "BETWEEN", "IN"})
 _SECTIONS: Final = frozenset({"SET", "REMOVE", "ADD", "DELETE"})
 _NESTING_MAX: Final = OPERATORS_MAX
-
-_T = TypeVar("_T")
 
 
 def parse_condition_text(text: str) -> ConditionTree:
@@ -95,7 +93,7 @@ class _Parser(TokenReader):
         self.groups: dict[int, int] = {}  # positions of `(` and `)` around groups, not around arguments
         self.deferred: list[ExpressionError] = []
 
-    def whole(self, rule: Callable[[], _T]) -> _T:
+    def whole[T](self, rule: Callable[[], T]) -> T:
         """Parse the whole text with a rule."""
         tree = rule()
         if self.token.kind != END:

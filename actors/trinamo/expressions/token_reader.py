@@ -8,14 +8,12 @@ A word may be a keyword, a function or an attribute name; only the parser can te
 
 import re
 from collections.abc import Callable
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 WORD: Final = "word"
 SYMBOL: Final = "symbol"
 BAD: Final = "bad"
 END: Final = "end"
-
-_T = TypeVar("_T")
 
 
 class Token(NamedTuple):
@@ -83,7 +81,7 @@ class TokenReader:
             return True
         return False
 
-    def series(self, rule: Callable[[], _T]) -> tuple[_T, ...]:
+    def series[T](self, rule: Callable[[], T]) -> tuple[T, ...]:
         """Parse one or more elements, separated by commas."""
         found = [rule()]
         while self.symbol(","):

@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import TypeVar
 
 from trinamo.faults import Fault
 from trinamo.faults.fault import has_changed_read, note_changed_read
@@ -11,8 +10,6 @@ from trinamo.gateway.clustered.items import ClusterItems
 from trinamo.gateway.database import RangeRead, Slice, StoredItem, Table, Unread
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.keys import decode_key
-
-T = TypeVar("T")
 
 
 class StaleReads:
@@ -61,7 +58,7 @@ class StaleReads:
         lag_ms = max((each.fields["lag_ms"] for each in faults), default=0)
         return self._items.with_lag(lag_ms / 1000) if lag_ms else self._items
 
-    async def _perform(
+    async def _perform[T](
         self, read: Callable[[ClusterItems], Awaitable[T]], faults: Sequence[Fault], *, consistent: bool
     ) -> T:
         """Until a fault with a `count` has changed a read, read again without the lag, for `trinamo.faults.misses`."""

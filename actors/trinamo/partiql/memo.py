@@ -6,10 +6,8 @@ estimate, and takes up to twice as much if it has 50 key ranges.
 """
 
 from collections.abc import Callable
-from typing import Any, Literal, TypeVar, TypeVarTuple
+from typing import Any, Literal
 
-T = TypeVar("T")
-Arguments = TypeVarTuple("Arguments")
 Step = Literal["branches", "condition", "equalities", "fixed names", "fixes", "nodes", "update", "where"]
 """Each step has one caller. Unlike the member of an enum, a literal costs a request no lookup."""
 
@@ -24,7 +22,7 @@ class Memo:
         """A copy is empty. `simulate` pickles the statements of a run, and some results are functions."""
         return Memo, ()
 
-    def get(self, step: Step, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    def get[*Arguments, T](self, step: Step, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Return `make(*arguments)`, which may depend only on the statement and the arguments. Do not change the result."""
         last: tuple[object, T] | None = self._steps.get(step)
         if last is None or last[0] != arguments:

@@ -9,12 +9,10 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import count, islice
 from pathlib import Path
-from typing import IO, Final, TypeVar
+from typing import IO, Final
 
 from trinamo.s3.store import Bucket, Listed, StoreFailed, no_such_bucket
 from trinamo.world.threads import run_in_thread
-
-T = TypeVar("T")
 
 _PARTIAL: Final = ".trinamo-partial-"  # files that are being written, at the top of their bucket
 _CODES: Final = {errno.EACCES: "S3AccessDenied", errno.EROFS: "S3AccessDenied", errno.ENOENT: "S3NoSuchKey"}
@@ -38,7 +36,7 @@ class DirectoryStore:
     async def open(self, bucket: Bucket, key: str) -> IO[bytes]:
         return await self._run(bucket, lambda folder: _below(folder, key).open("rb"))
 
-    async def _run(self, bucket: Bucket, work: Callable[[Path], T]) -> T:
+    async def _run[T](self, bucket: Bucket, work: Callable[[Path], T]) -> T:
         def run() -> T:
             folder = _below(self._root, bucket.name)
             if folder.parent != self._root or not folder.is_dir():

@@ -7,7 +7,7 @@ from typing import Any
 
 import attrs
 
-from trinamo.actor.reply import Renewed, Reply, T
+from trinamo.actor.reply import Renewed, Reply
 from trinamo.wire import Message
 
 
@@ -37,7 +37,7 @@ def current_origin() -> Reply[Any] | None:
     return None if scope is None else scope.origin
 
 
-class DependentReply(Reply[T]):
+class DependentReply[T: Message](Reply[T]):
     """The reply to a request that has the expiry of its origin."""
 
     __slots__ = ("_origin",)

@@ -25,13 +25,11 @@ import types
 import typing
 from collections.abc import Callable
 from operator import attrgetter, contains
-from typing import Any, ClassVar, NoReturn, TypeVar, Union
+from typing import Any, ClassVar, NoReturn, Union
 
 import attrs
 
 from trinamo.base import WireError
-
-M = TypeVar("M", bound="Message")
 
 _registry: dict[str, type["Message"]] = {}
 _codecs: dict[type["Message"], "_Codec"] = {}

@@ -11,11 +11,9 @@ The engines are in `trinamo.lsm`. Code above it uses `trinamo.lsm.Store`.
 
 import enum
 from collections.abc import Callable, Iterator
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from trinamo.world.shared_disk import SharedDisk
-
-T = TypeVar("T")
 
 
 class Durability(enum.Enum):
@@ -134,5 +132,5 @@ class Storage(Protocol):
     def is_removed(self) -> bool:
         """Return whether the files of the store were removed after it was opened."""
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         """Run blocking `work` without blocking the event loop, and return its result."""

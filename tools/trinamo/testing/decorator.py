@@ -9,7 +9,7 @@ import inspect
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, aclosing, contextmanager
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, NoReturn, cast, overload
 
 from trinamo.testing.patches.unittest import has_class_cleanup, method_of
 from trinamo.testing.routing.destinations import Claim
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from trinamo.testing.shared.backends import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster
 
-T = TypeVar("T", bound=Callable[..., Any])
 
 _routing: set[ExitStack] = set()
 """The routing of each started mock. After `mock_dynamodb().start()`, Python may collect the mock, which ends its block. This
@@ -69,7 +68,7 @@ class MockDynamoDB:
     def __exit__(self, *exception: object) -> None:
         self.stop()
 
-    def __call__(self, target: T) -> T:
+    def __call__[T: Callable[..., Any]](self, target: T) -> T:
         """Decorate a function, a coroutine function, a generator or a class."""
         unittest = sys.modules.get("unittest")
         decorated: Any = target

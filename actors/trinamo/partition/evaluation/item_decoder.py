@@ -6,11 +6,9 @@ such items. Each of them is evaluated in a batch of its own too.
 """
 
 from collections.abc import Callable
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from trinamo.model.values.items import Item, decode_item, has_many_values
-
-T = TypeVar("T")
 
 POSTPONED_MAX: Final = 2
 """The batches in a row that may end early. After that, an item is decoded and evaluated at once: others may change it
@@ -58,7 +56,7 @@ class ItemDecoder:
             raise Postponed
         return item
 
-    def evaluate(self, write: object, stored: bytes | None, evaluation: Callable[[], T]) -> T:
+    def evaluate[T](self, write: object, stored: bytes | None, evaluation: Callable[[], T]) -> T:
         """Return the result of a write, which depends only on the stored item. Raises `Postponed` if this has many values and
         the write had to be evaluated."""
         if stored is None or not has_many_values(stored):

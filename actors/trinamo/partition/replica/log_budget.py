@@ -4,7 +4,7 @@ A write only adds to an estimate. The logs are counted when the estimate exceeds
 """
 
 from collections.abc import Callable, Collection
-from typing import Final, Protocol, TypeVar
+from typing import Final, Protocol
 
 ENTRY_MEMORY: Final = 200
 """Bytes that are counted for each entry beside its payload, for its Python objects."""
@@ -24,9 +24,6 @@ class LogOwner(Protocol):
         """Whether its group is idle, so that its log is the least likely to be needed."""
 
 
-Owner = TypeVar("Owner", bound=LogOwner)
-
-
 class LogBudget:
     """Chooses the logs to truncate when those of a node take too much memory."""
 
@@ -44,7 +41,9 @@ class LogBudget:
         self.estimate = sum(owner.log_memory for owner in owners)
         return self.estimate > self.bytes_max
 
-    def reduce(self, owners: Collection[Owner], share: float, shorten: Callable[[Owner, bool], None]) -> None:
+    def reduce[Owner: LogOwner](
+        self, owners: Collection[Owner], share: float, shorten: Callable[[Owner, bool], None]
+    ) -> None:
         """Shorten logs until all take a `share` of the budget: first the idle ones, and first the largest.
 
         `shorten` is told whether to keep the entries that slow followers lack. Call this directly after `is_exceeded`.

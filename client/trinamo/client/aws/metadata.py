@@ -5,7 +5,7 @@ import os
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import urlsplit
 
 import orjson
@@ -17,8 +17,6 @@ from trinamo.client.errors import NoCredentials
 from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
 from trinamo.client.network.transport import Lost, TimedOut
 from trinamo.model.requests.signing import Credentials
-
-T = TypeVar("T")
 
 SOURCE_S_MAX: Final = 2.0  # these endpoints are on the same machine, or do not exist
 CONTAINER_URL: Final = "http://169.254.170.2"
@@ -61,7 +59,7 @@ class MachineRole:
             return await self._retried(self._of_container, _CONTAINER_ATTEMPTS)
         return await self._of_instance(self._instance_attempts())
 
-    async def _retried(self, step: Callable[[], Awaitable[T]], attempts: int) -> T:
+    async def _retried[T](self, step: Callable[[], Awaitable[T]], attempts: int) -> T:
         for _ in range(attempts - 1):
             try:
                 return await step()

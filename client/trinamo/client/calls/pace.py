@@ -1,15 +1,13 @@
 """The pace of work on many items: a limit on its rate, and a gap between requests that throttling widens."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final, TypeVar
+from typing import Final
 
 import anyio
 import attrs
 
 from trinamo.client.environment import Environment
 from trinamo.client.errors import Throttled
-
-T = TypeVar("T")
 
 PAGE_ITEMS_MAX: Final = 500
 THROTTLED_MAX_S: Final = 1_800.0  # an item of 400 KB takes a write unit 400 s, and the scans compete for it
@@ -76,7 +74,7 @@ class Backoff:
         self._trial: _Trial | None = None
         self._setbacks_to_trial = 0
 
-    async def send(self, request: Callable[[], Awaitable[T]]) -> T:
+    async def send[T](self, request: Callable[[], Awaitable[T]]) -> T:
         """Repeat a request while it is throttled. Raises `Throttled` after `THROTTLED_MAX_S`."""
         until = self._environment.monotonic() + THROTTLED_MAX_S
         while True:

@@ -14,15 +14,13 @@ import ssl
 import time  # noqa: TID251 - likewise
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager, nullcontext
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 
 from trinamo.client.environment import ByteStream, SystemEnvironment
 from trinamo.client.errors import Unreachable
 from trinamo.client.network.scheduler import Scheduler
-
-T = TypeVar("T")
 
 
 def run[T](coroutine: Coroutine[Any, Any, T]) -> T:
@@ -79,7 +77,7 @@ class Blocking(SystemEnvironment, Scheduler):
     def semaphore(self, tasks_max: int) -> AbstractAsyncContextManager[object]:
         return nullcontext()
 
-    async def run_blocking(self, function: Callable[[], T]) -> T:
+    async def run_blocking[T](self, function: Callable[[], T]) -> T:
         return function()
 
     async def start_tls(self, stream: ByteStream, host: str, context: ssl.SSLContext) -> ByteStream:

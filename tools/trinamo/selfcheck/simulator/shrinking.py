@@ -6,13 +6,12 @@ fails.
 """
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 import attrs
 
 from trinamo.selfcheck.simulator.run import Report, RunSettings
 
-T = TypeVar("T")
 Fails = Callable[[RunSettings], Report | None]
 """Runs a seed, and returns its report if it fails."""
 
@@ -73,7 +72,7 @@ class Shrinker:
         while self._attempt(attrs.evolve(self.settings, operations_max=self.best.metrics.operations // 2)):
             yield self.best
 
-    def _drop(self, parts: Sequence[T], without: Callable[[Sequence[T]], RunSettings]) -> Iterator[Report]:
+    def _drop[T](self, parts: Sequence[T], without: Callable[[Sequence[T]], RunSettings]) -> Iterator[Report]:
         """Leave out as many parts as possible, large pieces first."""
         dropped: list[T] = []
         size = max(1, len(parts))

@@ -10,7 +10,7 @@ import math
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import outcome
 import trio
@@ -26,8 +26,7 @@ from trinamo.node.node import Node
 from trinamo.partition.messages.transactions import ReadPrepared
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 
-T = TypeVar("T")
-Step = Callable[[Node], Awaitable[T]]
+type Step[T] = Callable[[Node], Awaitable[T]]
 
 REPEAT_MAX_S: Final = 10.0  # from the first failure of a step
 STALLED_MAX_S: Final = 15.0  # for work that has begun, and continues by itself when the majority returns

@@ -11,7 +11,7 @@ import re
 from collections.abc import Awaitable, Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from trinamo.base import StorageError, Tree
 from trinamo.base.log import Logger
@@ -21,8 +21,6 @@ from trinamo.server.control.snapshot_file import Snapshot, SnapshotReader, Unrea
 from trinamo.world.folder import Folder
 from trinamo.world.spool import Spool
 from trinamo.world.threads import run_in_thread
-
-T = TypeVar("T")
 
 FOLDER: Final = "snapshots"
 NAMED_MAX: Final = 64
@@ -192,7 +190,7 @@ class NamedSnapshots:
         return f"its file {file if self._directory is None else self._directory / FOLDER / file} {error}"
 
     @staticmethod
-    async def _in_folder(failed: str, work: Callable[[], T]) -> T:
+    async def _in_folder[T](failed: str, work: Callable[[], T]) -> T:
         try:
             return await run_in_thread(work)
         except StorageError as error:

@@ -18,7 +18,7 @@ from trinamo.gateway.control_routes import ControlRequest, Route, Scope
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.node.node import Node
 from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere, live_node
-from trinamo.server.control.majority import Step, T, on_majority
+from trinamo.server.control.majority import Step, on_majority
 from trinamo.world import move_on_at
 
 EXPIRY_MAX_S: Final = 10.0  # the maximum time for deleting expired items after an advance
@@ -108,7 +108,7 @@ class WallClock:
         await everywhere(self._cluster, "follow catalog", version=await self._change(commit, "set back"))
         self.changes += 1
 
-    async def _change(self, step: Step[T], done: str) -> T:
+    async def _change[T](self, step: Step[T], done: str) -> T:
         async with self._changing:
             return await on_majority(
                 self._cluster,

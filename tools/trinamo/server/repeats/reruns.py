@@ -14,7 +14,7 @@ A test takes the next check that no other test has taken. So tests that run at t
 from collections.abc import Collection, Generator, Sequence
 from functools import partial
 from itertools import product
-from typing import Final, Literal, TypeVar
+from typing import Final, Literal
 
 import attrs
 
@@ -27,8 +27,7 @@ from trinamo.bugs.chaos.suite import Suite
 from trinamo.server.repeats.performer import history_of
 from trinamo.server.repeats.traces import Target, Trace
 
-T = TypeVar("T")
-Reruns = Generator[Target | None, Trace, T]
+type Reruns[T] = Generator[Target | None, Trace, T]
 """Yields what the test is to meet in its next run, and gets the trace. None stands for the control run of all its calls."""
 
 _MINOR: Final = (
@@ -122,7 +121,7 @@ class _Subject:
             trial = schedule.make(self.call, check._replace(experiment=partial(self._checked, check)))
             yield from self.follow(trial, is_minor=check.kind in _MINOR)
 
-    def follow(self, trial: Trial[T], *, is_minor: bool = False) -> Reruns[T]:
+    def follow[T](self, trial: Trial[T], *, is_minor: bool = False) -> Reruns[T]:
         """Drive a generator of the engine: rerun the test for each plan that it yields."""
         try:
             plan = next(trial)

@@ -1,13 +1,10 @@
 """The storage of a simulated node. It satisfies `trinamo.world.Storage`, as those of `trinamo.lsm.storage` do."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from trinamo.sim.world.crashable import CrashableEngine, Faults
 from trinamo.world import Durability, Random
 from trinamo.world.shared_disk import SharedDisk
-
-T = TypeVar("T")
 
 
 class SimulatedStorage:
@@ -47,7 +44,7 @@ class SimulatedStorage:
     def has_room_to_reopen(self) -> bool:
         return not self.almost_full()
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         return work()  # a simulator that wants latency sleeps before it calls this
 
     def crash(self, machine: bool) -> None:

@@ -9,7 +9,7 @@ faults, and may take the fast path, which answers it without waking a task. All 
 """
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 import trio
 from trio.lowlevel import Abort, Task
@@ -18,8 +18,6 @@ from trinamo.gateway.http import HttpServer
 from trinamo.gateway.http.responses import CONTINUE
 from trinamo.testing.clusters.exchange import Exchange
 from trinamo.world.stream import FEED_SIZE
-
-T = TypeVar("T")
 
 
 class ConnectionPool:
@@ -85,7 +83,7 @@ class _Connection:
         if self._consume_error is not None:
             raise self._consume_error
 
-    def defer(self, function: Callable[[T], None], argument: T) -> None:
+    def defer[T](self, function: Callable[[T], None], argument: T) -> None:
         """Call the function at once. A TCP connection may postpone this call, but the protocol does not require that."""
         function(argument)
 

@@ -1,7 +1,7 @@
 """The buckets of a test's cluster, unless it has others: those of moto, while `mock_aws` is active. Nothing reaches AWS."""
 
 from collections.abc import Callable
-from typing import Any, Final, NoReturn, TypeVar
+from typing import Any, Final, NoReturn
 
 from trinamo.s3.choice import StoreChoice, open_store
 from trinamo.s3.server import ServerStore
@@ -9,8 +9,6 @@ from trinamo.s3.store import ObjectStore, no_such_bucket
 from trinamo.testing.patches.botocore import with_session
 from trinamo.testing.patches.moto import active_moto
 from trinamo.world.threads import run_in_thread
-
-T = TypeVar("T")
 
 _WHY: Final = (
     "S3 is not configured: use moto's mock_aws, or set the dynamodb_s3 setting or the s3 argument to a directory or "
@@ -36,12 +34,12 @@ class MotoStore(ServerStore):
     def _connect(self) -> Any:
         return with_session(super()._connect(), _NoNetwork())
 
-    async def _call(self, work: Callable[[Any], T]) -> T:
+    async def _call[T](self, work: Callable[[Any], T]) -> T:
         if active_moto() is None:
             raise no_such_bucket(_WHY)
         return await super()._call(work)
 
-    async def _run(self, call: Callable[[], T]) -> T:
+    async def _run[T](self, call: Callable[[], T]) -> T:
         return await run_in_thread(call, abandon_on_cancel=True)  # moto never waits for the event loop
 
 

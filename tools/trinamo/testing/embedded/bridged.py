@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from concurrent.futures import Future
 from functools import partial
 from socket import socket
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
 from trinamo.faults import Fault
 from trinamo.server.config import Config
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
     from trinamo.templates.homes import Home
     from trinamo.templates.policy_files import GivenPolicy
     from trinamo.testing.clusters.used import Usage
-
-R = TypeVar("R")
 
 
 class BridgedFaults(FaultsOfThread):
@@ -238,7 +236,7 @@ class BridgedCluster(AsyncControlMethods):
         finally:
             await self._shielded(block.aclose)
 
-    async def _shielded(self, work: Callable[[], Awaitable[R]]) -> R:
+    async def _shielded[R](self, work: Callable[[], Awaitable[R]]) -> R:
         """Run a task in the cluster's thread, and wait for its end even if the caller is canceled."""
         outcome, _ = self._thread.loop.start(work)
         return await wait_shielded(outcome)

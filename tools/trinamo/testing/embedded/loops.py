@@ -10,11 +10,9 @@ import contextvars
 import threading
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import trio
-
-R = TypeVar("R")
 
 
 class Loop(Protocol):
@@ -22,7 +20,7 @@ class Loop(Protocol):
 
     def call_soon(self, function: Callable[[], object]) -> None: ...
 
-    def start(self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
         """Start a task. Return its outcome, and the function that cancels it."""
 
 
@@ -70,7 +68,7 @@ class TrioLoop:
         except trio.RunFinishedError:
             raise Interrupted(self._ended) from None
 
-    def start(self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
         outcome: Future[R] = Future()
         scope = trio.CancelScope()
 
@@ -115,7 +113,7 @@ class AsyncioLoop:
     def call_soon(self, function: Callable[[], object]) -> None:
         self._loop.call_soon_threadsafe(function, context=self._context.copy())
 
-    def start(self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
         import asyncio
 
         outcome: Future[R] = Future()
@@ -168,7 +166,7 @@ async def run_in[R](loop: Loop, work: Callable[[], Awaitable[R]], *, cancels: bo
     return outcome.result()
 
 
-async def wait_shielded(outcome: "Future[R]") -> R:
+async def wait_shielded[R](outcome: "Future[R]") -> R:
     """Return the result of another thread. A cancellation of the caller is delayed until that thread is done."""
     if trio.lowlevel.in_trio_task():
         with trio.CancelScope(shield=True):

@@ -8,7 +8,7 @@ The layer learns about tables from the catalog. In front of an upstream, it send
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, Final, Protocol, TypeVar
+from typing import Any, Final, Protocol
 
 import attrs
 import orjson
@@ -26,8 +26,6 @@ from trinamo.permissions.needs import ApiCall, Need, needs_of
 from trinamo.permissions.policies import read_policy
 from trinamo.permissions.principals import Principal
 from trinamo.permissions.request_values import Resource
-
-T = TypeVar("T")
 
 NOTES_MAX: Final = 4  # of one request
 
@@ -79,7 +77,7 @@ class Authorization:
             return transaction_canceled([each.error and _as_part(each.error) for each in decisions])
         return error
 
-    async def _in_turn(self, work: Callable[[], T]) -> T:
+    async def _in_turn[T](self, work: Callable[[], T]) -> T:
         return await run_in_turn(work) if self.request.large else work()
 
     async def _cases(self, call: ApiCall, needs: Sequence[Need | Undecided]) -> list[Case | Undecided]:
