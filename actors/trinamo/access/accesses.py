@@ -100,11 +100,11 @@ class Access(NamedTuple):
     statement: "Statement | None" = None
     problem: ApiError | None = None
     """Why its table cannot be told."""
-    original: "Access | None" = None
+    original: Access | None = None
     """The part from which `trinamo.access.expression_form` has translated this one."""
 
     @property
-    def as_sent(self) -> "Access":
+    def as_sent(self) -> Access:
         """The part in the user's own form."""
         return self.original or self
 

@@ -51,11 +51,11 @@ class Namespace(NamedTuple):
         stored = self.locate(TableAddress(account or "", region or "", ""))
         return account and stored.account, region and stored.region
 
-    def of(self, account: str) -> "Namespace":
+    def of(self, account: str) -> Namespace:
         """Return the namespace as a caller's policies see it. In a sandbox, the ARN in a policy may have any account."""
         return self._replace(account=account) if self.is_sandbox(account) else self
 
-    def seen_from(self, region: str) -> "Namespace":
+    def seen_from(self, region: str) -> Namespace:
         """Return the namespace as the callers of a Region see it: tables that all Regions share are in theirs."""
         return self if self.region is None else self._replace(region=region)
 

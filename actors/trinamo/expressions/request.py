@@ -69,7 +69,7 @@ class Expressions:
     _key_error: ApiError | None = None
 
     @classmethod
-    def read(cls, parameters: Parameters, names: Names | None, values: Values | None) -> "Expressions":
+    def read(cls, parameters: Parameters, names: Names | None, values: Values | None) -> Expressions:
         """Do steps 4 to 6 and return the expressions of a request. Raises `ApiError`.
 
         `parameters` has all expression parameters of the operation in the order of its checks: update before condition; key
@@ -113,7 +113,7 @@ class Expressions:
         projection: Projection | None = None,
         update: Update | None = None,
         key_terms: KeyTerms | None = None,
-    ) -> "Expressions":
+    ) -> Expressions:
         """Return these expressions together with those from legacy parameters. A request never has both for one purpose."""
         if not (condition or filter or projection or update or key_terms):
             return self

@@ -52,7 +52,7 @@ class _CheckedDatabase:
         self._database = database
         self._check = check
 
-    def __getattr__(self, part: str) -> "_CheckedPart":
+    def __getattr__(self, part: str) -> _CheckedPart:
         return _CheckedPart(getattr(self._database, part), self._check)
 
 

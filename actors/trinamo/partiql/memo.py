@@ -18,7 +18,7 @@ class Memo:
     def __init__(self) -> None:
         self._steps: dict[Step, tuple[object, Any]] = {}
 
-    def __reduce__(self) -> tuple[type["Memo"], tuple[()]]:
+    def __reduce__(self) -> tuple[type[Memo], tuple[()]]:
         """A copy is empty. `simulate` pickles the statements of a run, and some results are functions."""
         return Memo, ()
 

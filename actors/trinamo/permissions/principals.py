@@ -56,11 +56,11 @@ class Principal:
     def is_restricted(self) -> bool:
         return self.policy is not None or self.boundary is not None
 
-    def in_account(self, account: str) -> "Principal":
+    def in_account(self, account: str) -> Principal:
         """Return the principal of the same name in an account."""
         return attrs.evolve(self, account=account, arn=self.arn.replace(self.account, account, 1))
 
-    def under_alias(self) -> "Principal":
+    def under_alias(self) -> Principal:
         return attrs.evolve(self, arn=f"{self.arn.partition('/')[0]}/{self.alias}")
 
     def values(self, key: str) -> Sequence[str]:

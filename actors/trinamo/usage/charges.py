@@ -77,7 +77,7 @@ class Resource(NamedTuple):
     local: bool = False
 
     @property
-    def provisioned(self) -> "Resource":
+    def provisioned(self) -> Resource:
         """The resource whose capacity and partitions it uses: a local index uses those of its table."""
         return Resource(self.table) if self.local else self
 

@@ -23,7 +23,7 @@ class Envelope(NamedTuple):
 
     sender: NodeId
     message: Message
-    reply: "Reply[Any] | None"
+    reply: Reply[Any] | None
 
 
 class Mailbox:

@@ -125,7 +125,7 @@ class AppliedState:
         return _numbers(4 + len(counts)).pack(self.index, self.term, self.clock, self.deleted, *counts)
 
     @staticmethod
-    def decode(value: bytes | None) -> "AppliedState":
+    def decode(value: bytes | None) -> AppliedState:
         """Return the state from its stored value, or that of an empty replica for None."""
         if value is None:
             return AppliedState()

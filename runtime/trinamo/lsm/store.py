@@ -76,7 +76,7 @@ class Store:
         self._read(engine)
 
     @staticmethod
-    def open(storage: Storage) -> "Store":
+    def open(storage: Storage) -> Store:
         """Open the node's storage. Raises `StorageError`, with a text for users, if it is in use or has another format."""
         return Store(storage, storage.open())
 

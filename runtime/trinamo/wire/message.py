@@ -31,8 +31,8 @@ import attrs
 
 from trinamo.base import WireError
 
-_registry: dict[str, type["Message"]] = {}
-_codecs: dict[type["Message"], "_Codec"] = {}
+_registry: dict[str, type[Message]] = {}
+_codecs: dict[type[Message], _Codec] = {}
 
 
 class UnknownMessage(WireError):

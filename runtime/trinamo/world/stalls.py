@@ -85,7 +85,7 @@ class ActiveClock:
         self._order = count()
 
     @classmethod
-    def of_one_process(cls, machine: Clock) -> "ActiveClock":
+    def of_one_process(cls, machine: Clock) -> ActiveClock:
         time = ActiveTime(machine.monotonic)
         return cls(machine.wall, time, time.follow)
 

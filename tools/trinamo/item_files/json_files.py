@@ -58,7 +58,7 @@ def read_json(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[Chan
         raise InvalidFile(f"{walk.stream.where()}: it is nested too deeply") from None
 
 
-def _of_one_table(walk: "_Walk", options: ReadOptions) -> Iterator[tuple[Any, str]]:
+def _of_one_table(walk: _Walk, options: ReadOptions) -> Iterator[tuple[Any, str]]:
     """Yield the records that are meant. Those of other tables wait on disk: the file's only table may have any name."""
     name, waiting, unnamed = walk.stream.name, 0, False
     with tempfile.SpooledTemporaryFile(PIECE_SIZE) as spool:

@@ -57,7 +57,7 @@ class Settings(NamedTuple):
     destinations: tuple[int, ...] = ()
 
     @staticmethod
-    def decode(data: bytes) -> "Settings":
+    def decode(data: bytes) -> Settings:
         return Settings(*cbor2.loads(data)[1:])
 
 
@@ -86,7 +86,7 @@ class Replica:
     schema: bytes
 
     @staticmethod
-    def find(engine: Engine, partition: int) -> "Replica | None":
+    def find(engine: Engine, partition: int) -> Replica | None:
         record = engine.get(Family.LOG, b"r" + partition.to_bytes(8))
         return None if record is None else Replica(engine, *cbor2.loads(record)[1:])
 

@@ -55,16 +55,16 @@ _ORIGIN: Final = re.compile(r"[a-zA-Z][a-zA-Z0-9+.-]*://[^/\s]+|null|\*")  # RFC
 _HOST: Final = re.compile(r"[^\s:/]+")
 
 
-def _durability(config: "Config") -> Durability:
+def _durability(config: Config) -> Durability:
     return Durability.MEMORY if config.data is None else Durability.FSYNC
 
 
-def _history_bytes(config: "Config") -> int:
+def _history_bytes(config: Config) -> int:
     """Return as much as streams get in memory, and more on a disk."""
     return _NODE.history_bytes_max if config.data is None else 8 << 30
 
 
-def _split_heat(config: "Config") -> int:
+def _split_heat(config: Config) -> int:
     """Return a partition's limit where it matters. Otherwise splits would only cost time: all partitions share a processor."""
     return config.partition_limit if config.mode == "realistic" or config.throttling else 0
 

@@ -41,7 +41,7 @@ class KeyRange(NamedTuple):
         """Whether a key is in the range."""
         return self.start <= key and (self.end is None or key < self.end)
 
-    def after(self, key: bytes, *, forward: bool) -> "KeyRange":
+    def after(self, key: bytes, *, forward: bool) -> KeyRange:
         """Return the rest of the range, after `key` has been read."""
         return KeyRange(successor(key), self.end) if forward else KeyRange(self.start, key)
 

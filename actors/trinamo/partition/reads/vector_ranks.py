@@ -36,7 +36,7 @@ def _imported_numpy() -> Any:
     return numpy
 
 
-def lengths(vectors: "array[float]", size: int) -> "array[float]":
+def lengths(vectors: array[float], size: int) -> array[float]:
     """Return the lengths of vectors of `size` numbers each, but 1 for a vector of length 0."""
     if _numpy is not None:
         rows = _numpy.frombuffer(vectors, _numpy.float32).reshape(-1, size).astype(_numpy.float64)
@@ -45,7 +45,7 @@ def lengths(vectors: "array[float]", size: int) -> "array[float]":
     return array("d", [math.hypot(*vectors[at : at + size]) or 1.0 for at in range(0, len(vectors), size)])
 
 
-def ranked_vector(function: str, packed: bytes) -> "array[float]":
+def ranked_vector(function: str, packed: bytes) -> array[float]:
     """Return the numbers of a packed vector as `nearer` needs them for the vector that is sought.
 
     It has the length 1, unless distances are EUCLIDEAN. So products are neither too large nor too small for 32 bits.
@@ -57,9 +57,9 @@ def ranked_vector(function: str, packed: bytes) -> "array[float]":
 
 def nearer(
     function: str,
-    sought: "array[float]",
-    vectors: "array[float]",
-    lengths: "array[float]",
+    sought: array[float],
+    vectors: array[float],
+    lengths: array[float],
     first: int,
     last: int,
     rank_max: float,
@@ -83,9 +83,9 @@ def nearer(
 
 def _nearer_with_numpy(
     function: str,
-    sought: "array[float]",
-    vectors: "array[float]",
-    lengths: "array[float]",
+    sought: array[float],
+    vectors: array[float],
+    lengths: array[float],
     first: int,
     last: int,
     rank_max: float,

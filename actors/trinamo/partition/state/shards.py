@@ -49,7 +49,7 @@ class Shards:
         return f"<Shards {[*self._records]}>"
 
     @classmethod
-    def read(cls, reader: KeyspaceReader) -> "Shards":
+    def read(cls, reader: KeyspaceReader) -> Shards:
         """Read the shards from the store."""
         records = [_decode(item_of(value)) for _, value in reader.scan(Kind.SHARD)]
         return cls(reader.record.partition, records)

@@ -7,7 +7,7 @@ from typing import Any, Final
 import anyio
 from anyio.lowlevel import RunVar
 
-_LOCKS: Final["RunVar[weakref.WeakValueDictionary[str, anyio.Lock]]"] = RunVar("item_locks")
+_LOCKS: Final[RunVar[weakref.WeakValueDictionary[str, anyio.Lock]]] = RunVar("item_locks")
 
 
 def lock_of(table: str, key: Mapping[str, Any] | None) -> anyio.Lock:

@@ -24,7 +24,7 @@ class TableName(NamedTuple):
     address: object = None
 
     @classmethod
-    def of(cls, client: Operations | None, table: str) -> "TableName":
+    def of(cls, client: Operations | None, table: str) -> TableName:
         address = getattr(client, "_address", None)
         return cls(
             table.rpartition(":table/")[2], address and (address.endpoint, address.region, address.target)

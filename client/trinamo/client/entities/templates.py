@@ -29,7 +29,7 @@ class Template:
     pattern: re.Pattern[str]
 
     @classmethod
-    def parse(cls, attribute: str, text: str, fields: Mapping[str, Field], *, sorts: bool) -> "Template":
+    def parse(cls, attribute: str, text: str, fields: Mapping[str, Field], *, sorts: bool) -> Template:
         """Return the template for a text. `sorts` is true for a sort key. Raises `ValueError`."""
         literals, named = _split(text)
         for name, _ in named:
@@ -85,7 +85,7 @@ class Template:
         texts = zip(self.slots, found.groups(), strict=True)
         return {slot.field.attribute: slot.parse(text) for slot, text in texts}
 
-    def overlaps(self, other: "Template") -> bool:
+    def overlaps(self, other: Template) -> bool:
         """Return whether a key might match both templates."""
         if self.is_native or other.is_native:
             return True
@@ -94,7 +94,7 @@ class Template:
         can_align = len(ours) == len(theirs) or any("rest" in slot.options for slot in shorter.slots)
         return can_align and all(map(_Segment.overlaps, ours, theirs))
 
-    def _segments(self) -> list["_Segment"]:
+    def _segments(self) -> list[_Segment]:
         """Split the template at its separators."""
         segments = [_Segment()]
         pieces: list[str | Slot] = [self.head]
@@ -128,7 +128,7 @@ class _Segment:
         self.pattern += slot.pattern
         self.has_slot = True
 
-    def overlaps(self, other: "_Segment") -> bool:
+    def overlaps(self, other: _Segment) -> bool:
         if not self.has_slot:
             return re.fullmatch(other.pattern, self.head) is not None
         if not other.has_slot:

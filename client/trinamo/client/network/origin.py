@@ -15,11 +15,11 @@ class Origin:
     host: str
     port: int
     tls: bool
-    proxy: "Proxy | None" = None
+    proxy: Proxy | None = None
     ca_bundle: str | None = None
 
     @classmethod
-    def of(cls, url: str) -> "Origin":
+    def of(cls, url: str) -> Origin:
         """Return the origin of a URL. Raises `ValueError`."""
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname:

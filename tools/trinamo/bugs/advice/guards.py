@@ -40,7 +40,7 @@ class Claim:
     is_released: bool = False
 
     @classmethod
-    def of(cls, access: ItemAccess) -> "Claim":
+    def of(cls, access: ItemAccess) -> Claim:
         return cls(access.item_id, named_attributes(access.part, CONDITION) - set(access.table.schema.key))
 
     def see_write(self, access: ItemAccess) -> None:

@@ -90,7 +90,7 @@ class Identity(NamedTuple):
         """The digest of the line's statement, if the line is all of it."""
         return _digest(_FORMATTING.sub("", self.code), self.occurrence)
 
-    def covers(self, found: "Identity") -> bool:
+    def covers(self, found: Identity) -> bool:
         """Whether this entry stands for an identity whose paths begin at the project."""
         # A new test of a function with a known bug adds no new bug.
         has_caller = not found.caller or _is_same_path(self.caller, found.caller)

@@ -94,7 +94,7 @@ class Group:
     def first(self) -> Finding:
         return self.findings[0]
 
-    def for_file(self) -> "Group":
+    def for_file(self) -> Group:
         """Return the bug as a report file shows it. CI may publish that file."""
         findings = (attrs.evolve(each, repeat=each.repeat_in_files) for each in self.findings)
         return attrs.evolve(self, findings=tuple(findings))

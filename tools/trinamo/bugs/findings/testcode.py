@@ -36,7 +36,7 @@ class TestCode:
     def __contains__(self, path: str) -> bool:
         return re.fullmatch(self.expression, path.replace("\\", "/")) is not None
 
-    def changed(self, patterns: Iterable[str]) -> "TestCode":
+    def changed(self, patterns: Iterable[str]) -> TestCode:
         """Add the files that match patterns as in `.gitignore`. `!` removes files, and the last match wins."""
         expression = self.expression
         for pattern in patterns:

@@ -122,13 +122,13 @@ class FaultMix:
     first: str | None = None
     """The fault that comes before all others."""
 
-    def with_power_failure(self) -> "FaultMix":
+    def with_power_failure(self) -> FaultMix:
         """Return a mix in which a third of the faults are a power failure, and no other node loses its data."""
         kept = [fault for fault in self.faults if fault not in ("lose disk", STAY_DEAD)]
         return FaultMix([*kept, *[POWER_FAILURE] * (len(kept) // 2 + 1)])
 
     @staticmethod
-    def draw(rng: random.Random, nodes: int) -> "FaultMix":
+    def draw(rng: random.Random, nodes: int) -> FaultMix:
         """A quarter of the seeds have all faults of machines and networks, and a third almost none."""
         if nodes == 1:
             return FaultMix(["splits", *(fault for fault in ONE_NODE_FAULTS if rng.random() < 0.7)])

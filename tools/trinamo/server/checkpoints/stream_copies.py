@@ -64,14 +64,14 @@ class StreamCopy:
     spool: Spool
 
     @classmethod
-    def of(cls, records: "Iterator[_Record]") -> "StreamCopy":
+    def of(cls, records: Iterator[_Record]) -> StreamCopy:
         spool = Spool()
         while slice_ := list(islice(records, ROWS_PER_SLICE)):
             spool.append(cbor2.dumps(slice_))
         return cls(spool)
 
     @classmethod
-    def of_initial(cls, rows: Rows) -> "StreamCopy":
+    def of_initial(cls, rows: Rows) -> StreamCopy:
         """Return the records that the initial items of a table have caused."""
         return cls.of(_Record(put.key, None, 0, put.item, put.size) for put in rows.values())
 
@@ -84,11 +84,11 @@ class StreamCopy:
 
     def applied_to(
         self,
-        below: "StreamCopy | None",
-        before: "StreamCopy | None",
+        below: StreamCopy | None,
+        before: StreamCopy | None,
         rows: Iterable[RawRow],
         written: Mapping[bytes, RawRow | None],
-    ) -> "StreamCopy":
+    ) -> StreamCopy:
         """Merge streams, as `merging` does for tables: return the records of `below`, and then those added since `before`.
 
         The added records have old images from another state of the table, so they are made again. `rows` are those of the

@@ -167,7 +167,7 @@ class _Source:
         self.window = window
 
     @classmethod
-    async def find(cls, node: Node, region: str, query: Query) -> "_Source":
+    async def find(cls, node: Node, region: str, query: Query) -> _Source:
         address = _address(node, region, query)
         window = (await node.database.backups.describe_recovery(address)).window
         table = await node.database.tables.get(address)

@@ -17,12 +17,12 @@ class Shape:
     indexes: tuple[str, ...]
 
     @classmethod
-    def of(cls, table: Mapping[str, Any]) -> "Shape":
+    def of(cls, table: Mapping[str, Any]) -> Shape:
         """Return the shape of a TableDescription, or of a CreateTable request that may be invalid."""
         indexes = sorted(_names(table.get("GlobalSecondaryIndexes"), "IndexName"))
         return cls(_names(table.get("KeySchema"), "AttributeName"), tuple(indexes))
 
-    def extends(self, other: "Shape") -> bool:
+    def extends(self, other: Shape) -> bool:
         """Whether this shape has the key and all GSIs of the other."""
         return self.keys == other.keys and set(self.indexes) >= set(other.indexes)
 
@@ -43,7 +43,7 @@ class Origin:
     def logical_id(self) -> str | None:
         return self.invented and self.invented.rpartition("-")[2]
 
-    def succeeds(self, earlier: "Origin") -> bool:
+    def succeeds(self, earlier: Origin) -> bool:
         """Whether this may be the earlier declaration, perhaps in a file that was moved or generated from it."""
         if self.file == earlier.file:
             return True
@@ -53,12 +53,12 @@ class Origin:
         is_replaced = is_moved or self.stack == earlier.stack or self._is_output != earlier._is_output
         return is_replaced and self.shape.extends(earlier.shape)
 
-    def competes_with(self, earlier: "Origin") -> bool:
+    def competes_with(self, earlier: Origin) -> bool:
         """Whether another stack that still exists has declared a table of this name, with a key or GSI that this one lacks."""
         is_other_stack = self.stack != earlier.stack and self._is_output == earlier._is_output
         return is_other_stack and os.path.exists(earlier.file) and not self.shape.extends(earlier.shape)
 
-    def likeness(self, earlier: "Origin") -> tuple[int, ...]:
+    def likeness(self, earlier: Origin) -> tuple[int, ...]:
         """Return a rank among the successors of an earlier declaration. The greatest rank is the best."""
         return (
             self.file == earlier.file,

@@ -66,7 +66,7 @@ class ProjectFile:
         return DEFAULT_REGION if any(self.directory.glob("n[0-9]*")) else None
 
     @classmethod
-    def read(cls, directory: Path) -> "ProjectFile":
+    def read(cls, directory: Path) -> ProjectFile:
         """Return the file's contents, which are empty if there is no file. Raises `ValueError` with one line."""
         path, base = directory / FILE_NAME, directory.resolve()
         if not os.path.exists(path):  # opening the stores reports a directory that cannot be used

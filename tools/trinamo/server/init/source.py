@@ -37,11 +37,11 @@ class Source:
         """The directory that the paths in this file are relative to."""
         return Path(self.name).parent
 
-    def at(self, *path: str | int) -> "Source":
+    def at(self, *path: str | int) -> Source:
         """Return the place of a member of this place."""
         return Source(self.name, self.text, (*self.path, *path), self.line, self._nodes)
 
-    def is_second_reading_of(self, other: "Source") -> bool:
+    def is_second_reading_of(self, other: Source) -> bool:
         """Return whether this is the same place as `other`, in a file that was read twice."""
         same_file = self.text and Path(self.name).resolve() == Path(other.name).resolve()
         return bool(same_file) and self.path == other.path and self._nodes is not other._nodes

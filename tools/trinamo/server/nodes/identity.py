@@ -53,7 +53,7 @@ class _Origin:
                 found[key + entry[: U64.size]] = crc32(entry)
         return found
 
-    def contradicts(self, other: "_Origin") -> bool:
+    def contradicts(self, other: _Origin) -> bool:
         """Return whether two stores certainly belong to different clusters."""
         if self.name is not None and other.name is not None and names_differ(self.name, other.name):
             return True

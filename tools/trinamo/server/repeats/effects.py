@@ -112,7 +112,7 @@ class EffectLog:
                 kept.append(effect)
                 self._count += 1
 
-    def merge(self, other: "EffectLog") -> None:
+    def merge(self, other: EffectLog) -> None:
         for name in sorted(other.names):
             self.add(name, other._by_name[as_field(name)])
         self._of_all = [*self._of_all, *other._of_all][:EFFECTS_MAX]

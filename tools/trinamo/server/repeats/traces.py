@@ -46,7 +46,7 @@ class Target(NamedTuple):
 
     call: Address
     plan: Plan
-    model: "Trace"
+    model: Trace
     is_minor: bool = False
     """Whether the run can only lead to advice."""
     stage: int = 0
@@ -86,7 +86,7 @@ class Trace:
         self,
         journal: Journal,
         target: Target | None = None,
-        usual: "Trace | None" = None,
+        usual: Trace | None = None,
         labels: dict[str, str] | None = None,
     ) -> None:
         self.journal = journal
@@ -125,7 +125,7 @@ class Trace:
         self._turn = trio.Lock()
 
     @classmethod
-    def of_flaw(cls, flaw: Reason) -> "Trace":
+    def of_flaw(cls, flaw: Reason) -> Trace:
         """Return the trace of a run that was not made, with the reason."""
         # `float()` is a clock that always shows 0.
         trace = cls(Journal(float))
@@ -285,7 +285,7 @@ class Trace:
         self.calls[address] = TracedCall(performer, self.journal.entries[-WRITES_MAX:], now)
         return self.calls[address]
 
-    def _teach(self, replay: Replay, model: "Trace", first: Request) -> None:
+    def _teach(self, replay: Replay, model: Trace, first: Request) -> None:
         """Tell caller B the present values of what the test has generated before the call."""
         recorded_tables, present_tables = (
             {label: name for name, label in each.labels.items()} for each in (model, self)

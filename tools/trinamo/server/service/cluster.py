@@ -94,7 +94,7 @@ class Cluster:
         single: SingleNode | None = None,
         clock: Clock | None = None,
         machines: Machines | None = None,
-        engine: "Callable[[Cluster], ServiceEngine] | None" = None,
+        engine: Callable[[Cluster], ServiceEngine] | None = None,
     ) -> None:
         self.config = config
         # With `--shared`, all accounts have the same tables, so the accounts of `--auth` do not matter here.

@@ -15,7 +15,7 @@ HOLD_MAX_S: Final = 600.0  # with `--processes`, the process that would end the 
 
 _log = Logger("trinamo.node")
 
-hold_of_call: "ContextVar[CallHold | None]" = ContextVar("hold_of_call", default=None)
+hold_of_call: ContextVar[CallHold | None] = ContextVar("hold_of_call", default=None)
 """In the task or worker thread that runs a trigger's function: the `CallHold` of its cluster."""
 
 

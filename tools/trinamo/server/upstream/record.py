@@ -45,7 +45,7 @@ class Record:
         return f"<Record {self.run} tables={len(self.tables)} backups={len(self.backups)}>"
 
     @classmethod
-    def create(cls, directory: Path, scope: str, run: str) -> "Record | None":
+    def create(cls, directory: Path, scope: str, run: str) -> Record | None:
         """Return None if another run has taken the new file for abandoned, before it was locked."""
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = directory / f"{_hashed(scope)}-{run}{_SUFFIX}"
@@ -58,7 +58,7 @@ class Record:
         return cls(path, file)
 
     @classmethod
-    def abandoned(cls, directory: Path, scope: str) -> Iterator["Record"]:
+    def abandoned(cls, directory: Path, scope: str) -> Iterator[Record]:
         """Yield the records of crashed runs, each with its lock."""
         for path in sorted(directory.glob(f"{_hashed(scope)}-*{_SUFFIX}")):
             try:

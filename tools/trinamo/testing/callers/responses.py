@@ -135,7 +135,7 @@ class ResponseUses:
         uses = (each for each in self._parents if isinstance(each, ast.Name) and each.id == name)
         return any(self._is_edited(each, seen) for each in uses)
 
-    def _receivers(self, value: ast.AST) -> Iterator[tuple["ResponseUses", str]]:
+    def _receivers(self, value: ast.AST) -> Iterator[tuple[ResponseUses, str]]:
         """If a value is an argument, yield the helper and the parameter that get it."""
         parent = self._parents[value]
         match call := self._parents[parent] if isinstance(parent, ast.keyword) else parent:

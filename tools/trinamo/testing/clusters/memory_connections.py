@@ -44,7 +44,7 @@ class _Connection:
     `begin` passes the bytes to its `consume` function without waking the task.
     """
 
-    def __init__(self, idle: "dict[_Connection, None]") -> None:
+    def __init__(self, idle: dict[_Connection, None]) -> None:
         self._idle = idle
         self._exchange: Exchange | None = None
         self._unread = memoryview(b"")

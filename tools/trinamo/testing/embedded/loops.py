@@ -20,7 +20,7 @@ class Loop(Protocol):
 
     def call_soon(self, function: Callable[[], object]) -> None: ...
 
-    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> tuple[Future[R], Callable[[], None]]:
         """Start a task. Return its outcome, and the function that cancels it."""
 
 
@@ -29,7 +29,7 @@ class Interrupted(RuntimeError):
 
 
 async def _report[R](
-    work: Callable[[], Awaitable[R]], outcome: "Future[R]", canceled: type[BaseException]
+    work: Callable[[], Awaitable[R]], outcome: Future[R], canceled: type[BaseException]
 ) -> None:
     """Run `work`, and put its result or exception into `outcome`. The loop's own `canceled` exception must pass through."""
     try:
@@ -44,7 +44,7 @@ async def _report[R](
         outcome.set_result(result)
 
 
-def _ensure_ended(outcome: "Future[Any]", message: str) -> None:
+def _ensure_ended(outcome: Future[Any], message: str) -> None:
     if not outcome.done():
         outcome.set_exception(Interrupted(message))
 
@@ -68,7 +68,7 @@ class TrioLoop:
         except trio.RunFinishedError:
             raise Interrupted(self._ended) from None
 
-    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> tuple[Future[R], Callable[[], None]]:
         outcome: Future[R] = Future()
         scope = trio.CancelScope()
 
@@ -113,7 +113,7 @@ class AsyncioLoop:
     def call_soon(self, function: Callable[[], object]) -> None:
         self._loop.call_soon_threadsafe(function, context=self._context.copy())
 
-    def start[R](self, work: Callable[[], Awaitable[R]]) -> "tuple[Future[R], Callable[[], None]]":
+    def start[R](self, work: Callable[[], Awaitable[R]]) -> tuple[Future[R], Callable[[], None]]:
         import asyncio
 
         outcome: Future[R] = Future()
@@ -141,7 +141,7 @@ def _call_if_running(loop: Loop, function: Callable[[], object]) -> None:
         loop.call_soon(function)
 
 
-async def wait_until_done(outcome: "Future[Any]") -> None:
+async def wait_until_done(outcome: Future[Any]) -> None:
     """Return when another thread has set an outcome."""
     loop = current_loop()
     if isinstance(loop, TrioLoop):
@@ -166,7 +166,7 @@ async def run_in[R](loop: Loop, work: Callable[[], Awaitable[R]], *, cancels: bo
     return outcome.result()
 
 
-async def wait_shielded[R](outcome: "Future[R]") -> R:
+async def wait_shielded[R](outcome: Future[R]) -> R:
     """Return the result of another thread. A cancellation of the caller is delayed until that thread is done."""
     if trio.lowlevel.in_trio_task():
         with trio.CancelScope(shield=True):
@@ -191,7 +191,7 @@ async def wait_shielded[R](outcome: "Future[R]") -> R:
     return outcome.result()
 
 
-def start_thread[R](function: Callable[[], R]) -> "Future[R]":
+def start_thread[R](function: Callable[[], R]) -> Future[R]:
     """Call a blocking function in a new thread."""
     outcome: Future[R] = Future()
 

@@ -61,7 +61,7 @@ def is_patchable() -> bool:
 class Patches:
     """The patches that `install` makes. They are in place while any thread is in `applied`."""
 
-    def __init__(self, install: Callable[["Patches"], None]) -> None:
+    def __init__(self, install: Callable[[Patches], None]) -> None:
         self._install = install
         self._lock = threading.RLock()
         self._users = 0

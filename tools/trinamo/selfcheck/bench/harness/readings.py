@@ -102,7 +102,7 @@ class Work:
     seconds: float = 0.0
     server_seconds: float = 0.0
 
-    def __add__(self, other: "Work") -> "Work":
+    def __add__(self, other: Work) -> Work:
         return Work(
             self.items + other.items, self.seconds + other.seconds, self.server_seconds + other.server_seconds
         )

@@ -63,7 +63,7 @@ class Workload:
         return self.operation if self.orders == payload.ORDERS else f"{self.operation} of {self.orders:,}"
 
     @property
-    def preload(self) -> "Workload":
+    def preload(self) -> Workload:
         """The workload that puts the items that this one needs."""
         match self.operation:
             case "query" | "query-1":

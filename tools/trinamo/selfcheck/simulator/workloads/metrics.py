@@ -22,7 +22,7 @@ class Latencies:
     classes: Mapping[int, int] = attrs.field(factory=dict)
     """The number of requests that took about `LEAST_S * GROWTH ** class` seconds, by class."""
 
-    def __add__(self, other: "Latencies") -> "Latencies":
+    def __add__(self, other: Latencies) -> Latencies:
         return Latencies(_sum(self.classes, other.classes))
 
     @property
@@ -75,7 +75,7 @@ class Metrics:
         """The number of requests that may have been carried out."""
         return self.sent - self.refused
 
-    def __add__(self, other: "Metrics") -> "Metrics":
+    def __add__(self, other: Metrics) -> Metrics:
         names = sorted({*self.latencies, *other.latencies})
         return Metrics(
             sent=self.sent + other.sent,

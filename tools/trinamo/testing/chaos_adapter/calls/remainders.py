@@ -36,7 +36,7 @@ class _Untaken:
 
     __slots__ = ("_response", "value")
 
-    def __init__(self, response: "_WatchedResponse", value: object) -> None:
+    def __init__(self, response: _WatchedResponse, value: object) -> None:
         self._response = response
         self.value = value
 

@@ -137,7 +137,7 @@ class ExitHandlers:
 
         finalize.__init__ = create
 
-    def _record(self, function: Any, call: "functools.partial[Any]") -> _Handler:
+    def _record(self, function: Any, call: functools.partial[Any]) -> _Handler:
         """Wrap a handler that is being registered. Decide whether it runs early, and who its sender is at exit."""
         lines, code = self._sources.stack().lines, getattr(call.func, "__code__", None)
         package = _package_of(call)
@@ -206,7 +206,7 @@ def may_have_buffers(module: str) -> bool:
     return str(module).partition(".")[0] not in _WITHOUT_BUFFERS
 
 
-def _package_of(call: "functools.partial[Any]") -> str:
+def _package_of(call: functools.partial[Any]) -> str:
     return str(getattr(call.func, "__module__", "")).partition(".")[0]
 
 

@@ -34,7 +34,7 @@ class RegionalWrite:
     replaced: str | None = None
     expires: bool = False
 
-    def is_later_than(self, other: "RegionalWrite") -> bool:
+    def is_later_than(self, other: RegionalWrite) -> bool:
         """Whether this write is certainly later, by the times alone."""
         return other.latest < self.earliest or (other.region == self.region and other.end < self.begin)
 

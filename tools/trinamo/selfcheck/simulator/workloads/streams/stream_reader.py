@@ -151,7 +151,7 @@ class StreamReader:
             held[str(record["dynamodb"]["Keys"])] = record["dynamodb"].get("NewImage")
         return {key: item for key, item in held.items() if item is not None}
 
-    def differences(self, consumer: "StreamReader") -> list[str]:
+    def differences(self, consumer: StreamReader) -> list[str]:
         """Return records that another consumer has read and that are not in the stream."""
         return [
             f"a consumer read {records} of {shard}, which holds {self.records.get(shard)}"

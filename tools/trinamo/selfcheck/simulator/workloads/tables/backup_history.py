@@ -25,7 +25,7 @@ class Span:
     earliest_wall: float = -math.inf
     latest_wall: float = math.inf
 
-    def precedes(self, other: "Span") -> bool:
+    def precedes(self, other: Span) -> bool:
         return self.ended < other.began or self.latest_wall < other.earliest_wall
 
 

@@ -60,7 +60,7 @@ class TableState:
     time_to_live: bool = False
     encrypted: bool = False
 
-    def is_like(self, wanted: "TableState") -> bool:
+    def is_like(self, wanted: TableState) -> bool:
         """True if this is the wanted table."""
         return wanted in (self, attrs.evolve(self, table_id=None))
 
