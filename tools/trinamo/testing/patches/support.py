@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from trinamo.testing.patches.import_hooks import Patch, when_imported
 from trinamo.testing.patches.lookup import installed_version, library_of, missing_name, split_path
-from trinamo.testing.patches.private_names import OPTIONAL_MODULES, REPORTED, Use
+from trinamo.testing.patches.private_names import REPORTED, Use
 
 OLDEST: Final = {
     "pytest": (7, 4),
@@ -132,8 +132,7 @@ def checked(library: str, effect: str, raises: type[Exception] | None = None) ->
 
 def patch_when_imported(name: str, patch: Patch, effect: str, raises: type[Exception] | None = None) -> None:
     """Patch a module when it is imported. `effect` and `raises` are as for `checked`."""
-    if name not in OPTIONAL_MODULES:
-        expect(name, effect)  # a module that was renamed is never imported
+    expect(name, effect)  # a module that was renamed is never imported
     # `checked` serves as a decorator here, so that it surrounds the later call of `patch`.
     when_imported(name, checked(name.partition(".")[0], effect, raises)(patch))
 
