@@ -72,14 +72,21 @@ def _edited(function: Any, old: str, new: str) -> CodeType:
     if source.count(old) != 1:
         raise DoesNotFit(f"{name} contains {old!r} {source.count(old)} times; update the planted bug")
     module = compile(source.replace(old, new), f"<planted in {name}>", "exec")
-    [code] = [each for each in module.co_consts if getattr(each, "co_name", None) == function.__name__]
+    code = next(each for each in _nested(module) if each.co_name == function.__name__)
     unknown = _names(code) - _names(function.__code__) - function.__globals__.keys() - vars(builtins).keys()
     if unknown:
         raise DoesNotFit(f"{name} does not use {', '.join(sorted(unknown))}; update the planted bug")
     return code
 
 
+def _nested(code: CodeType) -> Iterator[CodeType]:
+    """Yield all code inside `code`. A generic function is inside the code of its type parameters."""
+    for each in code.co_consts:
+        if isinstance(each, CodeType):
+            yield each
+            yield from _nested(each)
+
+
 def _names(code: CodeType) -> set[str]:
     """Return the names of the globals and attributes that a function uses."""
-    inner = [_names(each) for each in code.co_consts if isinstance(each, CodeType)]
-    return set(code.co_names).union(*inner)
+    return set(code.co_names).union(*(each.co_names for each in _nested(code)))
