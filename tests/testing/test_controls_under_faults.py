@@ -285,11 +285,35 @@ async def test_a_split_fails_in_time_if_only_its_partition_lacks_a_majority(auto
             await running.split("books", key)
 
 
-async def test_a_change_without_a_response_is_called_unknown(autojump_clock):
+@pytest.mark.parametrize("after_s", [0, 0.1, 0.3, 2])
+@pytest.mark.parametrize("control", [reset, reset_region, restore, split, advance])
+async def test_a_control_just_after_two_crashes_changes_nothing(autojump_clock, control, after_s):
+    """The leader still has its lease, and could commit the control's entry once the others are back."""
     async with cluster(seed=1) as running, connect(running) as db:
-        await prepare(running, db)
+        books, saved = await prepare(running, db)
         await running.faults.crash("n2")
         await running.faults.crash("n3")
+        await trio.sleep(after_s)
+        with trio.fail_after(30), pytest.raises(BadControlRequest, match="majority") as raised:
+            await anext(control(running, books, saved))
+        await running.faults.restart("n2")
+        await running.faults.restart("n3")
+        await trio.sleep(10)
+        assert await books.scan().count() == BOOKS + 1
+        assert len(await partitions(running)) == 1
+        assert "may or may not" not in str(raised.value)
+
+
+async def test_a_change_without_a_response_is_called_unknown(autojump_clock):
+    async def crash_both_after_the_probe():
+        await trio.sleep(0.025)  # a round trip takes 20 ms
+        await running.faults.crash("n2")
+        await running.faults.crash("n3")
+
+    async with cluster(seed=1) as running, connect(running) as db, trio.open_nursery() as nursery:
+        await prepare(running, db)
+        running.faults.delay_frames(ms=10)
+        nursery.start_soon(crash_both_after_the_probe)
         with trio.fail_after(30), pytest.raises(BadControlRequest, match="may or may not have been split"):
             await running.split("books")
 

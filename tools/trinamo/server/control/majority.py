@@ -1,6 +1,8 @@
 """How a control request reaches the majority of the nodes (docs/design/routing.md, rule 17).
 
-1. A step begins on a node that has just read the catalog from its leader.
+1. A step begins on a node that has just read the catalog from its leader. A leader that has just lost its majority still answers
+   reads under its lease, and would commit a step's entry after the caller was told of a failure. So a step that writes first
+   commits a probe, unless all replicas of the catalog are seen to work.
 2. A step that fails for lack of a leader or a response is repeated, perhaps on another node. So it must recognize the effect of
    an earlier attempt.
 3. If any attempt may have had an effect, the error says that the outcome is unknown.
@@ -95,13 +97,12 @@ async def _is_in_majority(cluster: LiveCluster, node: Node, *, will_write: bool)
     """Return whether the node has read the catalog from its leader. Raises operating errors."""
 
     async def read_catalog(node: Node) -> None:
-        # A leader that was just cut off still answers reads under its lease. Only a write shows the cut.
-        if will_write:
+        if will_write and not _has_all_replicas(cluster, node):
             await node.catalog.probe()
         await node.catalog.refresh()
 
     if not node.world.network_faults.active:
-        await while_running(cluster, node, lambda node: node.catalog.refresh())
+        await while_running(cluster, node, read_catalog)
         return True
     if node.has_quorum_contact:  # the others would keep the caller waiting
         leader = partial(node.router.leader, SYSTEM_PARTITION)
@@ -109,6 +110,12 @@ async def _is_in_majority(cluster: LiveCluster, node: Node, *, will_write: bool)
         await while_running(cluster, node, read_catalog, lambda: leader() == asked)
         return node is live_node(cluster)
     return False
+
+
+def _has_all_replicas(cluster: LiveCluster, node: Node) -> bool:
+    """Return whether every replica of the catalog works in this process, with no fault between them."""
+    working = {each.id for each in cluster.nodes if not each.host.failure(SYSTEM_PARTITION)}
+    return not node.world.network_faults.active and working.issuperset(node.router.system_route.replicas)
 
 
 async def report_majority(cluster: LiveCluster, _: dict[str, Any]) -> bool:
