@@ -9,6 +9,7 @@ from server.test_blocked_triggers import blocked
 from testing.test_triggers import Recorder, ids, put, table
 from trinamo.gateway.control_errors import BadControlRequest
 from trinamo.server.triggers import discards
+from trinamo.triggers import EventSourceMapping
 
 SETTINGS = {"retries": 1, "bisect_on_error": True}
 
@@ -101,6 +102,21 @@ async def test_discarded_records_outlast_a_restart_until_they_are_replayed(tmp_p
             assert discarded_ids(trigger) == left
             before = trigger.discarded
     assert recorder.taken == ["a", "a", "b"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("method", "verb"), [("GET", "discarded"), ("POST", "replay")])
+async def test_the_first_request_after_a_start_finds_the_stored_records(tmp_path, method, verb):
+    async with trinamo.testing.cluster(nodes=1, data=tmp_path) as cluster:
+        await cluster.request("CreateTable", table())
+        await put(cluster, "a")
+        trigger = await cluster.trigger("orders", Recorder(lambda _: True), name="t", retries=0)
+        await trigger.caught_up(allow_discards=True)
+    async with trinamo.testing.cluster(nodes=1, data=tmp_path) as cluster:
+        # Like a server's start, and unlike `cluster.trigger`, this does not wait for the trigger.
+        cluster._cluster.triggers.add("orders", Recorder(), EventSourceMapping(), name="t")
+        answer = await cluster._control_request(method, f"triggers/{verb}", {"trigger": "t"})
+    assert len(answer["discarded"]) == 1 if verb == "discarded" else answer["replayed"] == 1
 
 
 async def test_each_record_of_a_failing_batch_begins_with_short_pauses(autojump_clock):

@@ -108,6 +108,7 @@ class Trigger:
         self._failures = ReadFailures(name, self._on_lasting_failure)
         self._invoker = Invoker(name, mapping, function, on_failure, context, self._progress.notify)
         self._scope = trio.CancelScope()
+        self._has_loaded = False  # the discarded records of an earlier start
         self._positioned = trio.Event()
         self._skips = mapping.starting_position is StartingPosition.LATEST  # until it has its position
         self._pause = Pause(context.clock)
@@ -301,6 +302,10 @@ class Trigger:
 
     # -- copies and resets. Users hold this object, so the methods for its package are private too. ------------
 
+    def _is_starting(self) -> bool:
+        """Whether it has yet to read its stored discarded records."""
+        return self.mapping.enabled and not (self._has_loaded or self._scope.cancel_called)
+
     def _may_have_records(self, before: float) -> bool:
         """Whether it may have yet to process records from before a wall-clock time, and is free to do so."""
         if self._scope.cancel_called or self._context.is_held():
@@ -398,6 +403,7 @@ class Trigger:
         try:
             with self._scope:
                 await self._invoker.load_discards()
+                self._has_loaded = True
                 async with trio.open_nursery() as self._nursery:
                     await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
         finally:

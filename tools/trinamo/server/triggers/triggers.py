@@ -385,6 +385,8 @@ class Triggers:
 
 
 def _outcome(trigger: Trigger, verb: str, event_id: str | None, *, begins: bool) -> dict[str, Any] | None:
+    if verb in ("discarded", "replay") and trigger._is_starting():
+        return None
     if verb == "discarded":
         return {"discarded": [each.show() for each in trigger.discarded]}
     if verb == "replay":
