@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from dynamodb.support.clients import connect, create_table
-from dynamodb.support.server import Server, command, serving, wait_until
+from dynamodb.support.server import Server, command, is_running, serving, wait_until
 from recovery.cluster_view import alive, stragglers
 from recovery.writers import History, broken_promises, writing
 from templates.declaring import resource
@@ -178,12 +178,3 @@ def test_processes_begin_and_end_with_their_nodes(tmp_path: Path) -> None:
     with serving(*flags) as server:
         assert list(pids(server)) == ["n2", "n3", "n4"]
         assert connect(server.url).scan(TableName=TABLE, ConsistentRead=True)["Items"] == [key]
-
-
-def is_running(pid: int) -> bool:
-    """Whether a process exists and is no zombie. Linux only."""
-    try:
-        status = Path(f"/proc/{pid}/stat").read_text()
-    except OSError:
-        return False
-    return status.rpartition(")")[2].split()[0] != "Z"

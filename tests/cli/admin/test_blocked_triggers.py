@@ -94,7 +94,7 @@ def test_a_skip_outlasts_a_kill_and_drops_only_its_record(tmp_path, monkeypatch,
         assert "no record 'abc' blocks" in error_of("triggers", "skip", name, "abc", status=1)
         [record] = map(json.loads, output_of("triggers", "skip", name, shard["record"]["eventID"]))
         assert record["dynamodb"]["NewImage"] == {"id": {"S": BAD}}
-        server.kill()
+        server.kill_and_wait_for_nodes()
     with serving(*flags) as server:
         put(server, "d", region=region)
         wait_until(lambda: "d" in taken(), "the later record came", WAIT_S)

@@ -197,7 +197,7 @@ def test_a_restore_loses_neither_unprocessed_records_nor_a_backup(start, tmp_pat
         assert restored.status == 0
         words = shlex.split(restored.stderr.split("`")[1])[1:]
         assert words[:2] == ["triggers", "replay"]
-        server.kill()
+        server.kill_and_wait_for_nodes()
     with start(*blockable_project(), *flags):
         kept = [json.loads(line)["record"] for line in output_of("triggers", "discarded", words[2])]
         assert kept[-1]["dynamodb"]["Keys"] == {"id": {"S": "c"}}

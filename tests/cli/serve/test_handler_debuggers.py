@@ -11,9 +11,8 @@ from pathlib import Path
 import pytest
 
 from cli.serve.test_python_handlers import WAIT_S, ride, wait_for_output, write
-from dynamodb.support.server import wait_until
+from dynamodb.support.server import is_running, wait_until
 from javascript.handler_project import call, running, status_of
-from recovery.test_processes import is_running
 from toolchains import needs
 
 pytestmark = pytest.mark.slow

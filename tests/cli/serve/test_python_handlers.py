@@ -8,8 +8,7 @@ import boto3
 import click
 import pytest
 
-from dynamodb.support.server import serving, wait_until
-from recovery.test_processes import is_running
+from dynamodb.support.server import is_running, serving, wait_until
 from trinamo.cli.serve.dev import dev, read_dev_server
 
 WAIT_S = 60.0

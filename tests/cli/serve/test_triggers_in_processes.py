@@ -9,9 +9,9 @@ import pytest
 from cli.serve.test_triggers import WAIT_S, listening
 from dynamodb.support import clients
 from dynamodb.support.calls import item
-from dynamodb.support.server import serving, wait_until
+from dynamodb.support.server import is_running, serving, wait_until
 from dynamodb.support.streaming import specification
-from recovery.test_processes import is_redundant, is_running, pids
+from recovery.test_processes import is_redundant, pids
 
 
 @pytest.mark.slow
