@@ -1,6 +1,5 @@
-"""The repairs in docs/reference/past-losses.md correct the items of earlier releases, and a second run changes nothing."""
+"""The repairs in docs/recipes/repairs.py correct the items of earlier releases, and a second run changes nothing."""
 
-import re
 from dataclasses import make_dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -13,7 +12,7 @@ from client.codec.test_failed_converters import WrongKey
 from trinamo.client import Converter, EpochSeconds, connect
 from trinamo.testing import cluster
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/past-losses.md"
+RECIPE = Path(__file__).resolve().parents[2] / "docs/recipes/repairs.py"
 END = datetime(2033, 2, 1, 0, 0, 0, 250_000, tzinfo=UTC)
 Seconds = Annotated[datetime, EpochSeconds]
 
@@ -30,7 +29,7 @@ def decrypt(text):
 
 def repair(name):
     program = {"encrypt": encrypt, "decrypt": decrypt, "InvalidToken": WrongKey}
-    [code] = re.findall(r"```python\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)
+    code = RECIPE.read_text(encoding="utf-8").replace("from your_project import", "#")
     exec(code, program)
     return program[name]
 

@@ -30,7 +30,7 @@ class Backfill:
     Of the `scanned` items, it has `changed` some, and `failed` to change others. `examples` has the first 3 changes, and
     `failures` the first 100 failed items. `not_in_index` counts, for each index, the changed items that got one of its key
     attributes, but lack another.
-    `read_units` and `write_units` are the consumed capacity, with that of indexes.
+    `read_units` and `write_units` are the consumed capacity, including indexes.
     If `is_dry_run`, the changes and the write units are those that a real run would have.
     """
 

@@ -1,7 +1,8 @@
 """Decides whether the table of another client is the table that a transaction's own client would reach.
 
 Equal addresses need no request. Different ones may still lead to one database, such as two nodes of a cluster, or its
-HTTP and TCP ports. So both clients describe the table, once.
+HTTP and TCP ports. So both clients describe the table, once. Its ARN, ID and creation time must agree, as they also
+do for a copy of a data directory.
 """
 
 from typing import Any, Final
