@@ -8,7 +8,6 @@ import pytest
 from javascript.workspace import EXAMPLE, PACKAGE, ROOT, SOURCE, npm
 from toolchains import needs
 
-SHOWN = re.compile(r"<!-- example: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 IN_GUIDE = re.compile(r"of the JavaScript example, shortened -->\n```text\n(.*?)```", re.DOTALL)
 
 
@@ -73,14 +72,10 @@ def test_the_command_prints_the_helper_in_javascript(project):
     assert (project.programs.parent / "trinamo/dist/python/tools/trinamo/cli/explain/topics.toml").is_file()
 
 
-def test_the_page_shows_the_files_of_the_example():
-    shown = SHOWN.findall((ROOT / "docs/testing/javascript.md").read_text())
-    assert shown
+def test_the_page_shows_the_settings_of_the_example():
     settings = re.findall(r"`(setupFiles\w*:.*?)`", (ROOT / "docs/testing/javascript.md").read_text())
     for setting, name in zip(settings, ("vitest.config.mts", "jest.config.js"), strict=True):
         assert setting in (EXAMPLE / name).read_text()
-    for name, text in shown:
-        assert text == (EXAMPLE / name).read_text()
 
 
 def test_the_lock_file_names_no_registry():

@@ -6,7 +6,7 @@ from pathlib import Path
 from trinamo.testing.routing.destinations import Aim, Claim, Destination, Situation, destination_of
 
 ALL = [Situation(*each) for each in itertools.product(Aim, Claim, *[(False, True)] * 3)]
-MANUAL = Path(__file__).parents[2] / "docs" / "testing/pytest.md"
+MANUAL = Path(__file__).parents[2] / "docs" / "reference/pytest.md"
 ROWS = {
     Aim.AWS: "None",
     Aim.CHOSEN: "The project's own, such as `http://localhost:8000`",
