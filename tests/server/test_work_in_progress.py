@@ -1,4 +1,4 @@
-"""Resets, restores, snapshots and advances account for open requests and running functions (docs/design/test-data.md)."""
+"""Resets, restores, snapshots and advances account for open requests and running functions (docs/reference/resets.md)."""
 
 import pytest
 import trio

@@ -22,7 +22,7 @@ stack of checkpoints. It begins with the *initial tables*, those of `--init`. Ea
 needs it: it seems to exist, but is not created yet.
 
 A *record* of a table is its entry in the catalog. A *spool* holds rows in memory or in a temporary file. A *layer* is a
-step around the requests of clients, such as permissions or chaos. docs/design/test-data.md has all rules.
+step around the requests of clients, such as permissions or chaos. docs/reference/resets.md says what users see.
 
     sets            the checkpoints of a test run, for all its accounts
     contents        takes and restores the checkpoints of one account

@@ -12,10 +12,12 @@ The changes are the differences between `before` and `after`, and the keys that 
 They are the fixture's *own*. Whatever else `after` has, it has *inherited*.
 
 1. What was only inherited is left out: items, stream records, backups, and tables of the same name in other Regions.
-2. A table that was written or is needed (`Checkpoint.needed`) stays, even if `below` lacks it.
+2. A table that was written or is needed (`Checkpoint.needed`) stays, even if `below` lacks it. A fixture needs a table that
+   it has found with CreateTable, DescribeTable or ListTables, because it might otherwise have created that table.
 3. A table that was deleted and created again has none of the items of `below`. A new table has them, if their keys fit.
 4. The replicas of a global table stay together. A new replica inherits from the others.
-5. The `_INDEPENDENT` settings of a table without replicas are merged one by one, and its tags by their keys.
+5. The `_INDEPENDENT` settings of a table without replicas are merged one by one, and its tags by their keys. All other
+   settings count as one: a fixture that changes one of them keeps them all as it found them.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,6 +1,10 @@
 """Reverts the tables that record their changes in a stream or for PITR. A *rewind* also removes those records.
 
 It leaves the stream and the history as they were at the mark. If time has changed them since, the table is replaced.
+
+1. Triggers read their unprocessed records again, which drops the test's records from their batches.
+2. A later checkpoint has records that a rewind removes. So a return to that checkpoint replaces the table.
+3. Only a cluster in the memory of one process rewinds, so the log command is no part of the stored format.
 """
 
 from collections.abc import Collection, Iterator, Sequence

@@ -1,6 +1,13 @@
 """Brings the work in progress to an end in all processes, before tables are copied or replaced.
 
-The rules are in docs/design/test-data.md. Each process performs its steps with `trinamo.server.service.open_work`.
+docs/reference/resets.md has the time limits. Each process performs its steps with `trinamo.server.service.open_work`. They
+affect only the accounts whose tables are replaced, and with nothing in progress, no step waits.
+
+1. A hanging call of a function causes a warning, and delays only one reset.
+2. The table of a canceled write is replaced, because a proposed write may still commit. No read is canceled.
+3. Requests on the fast path are not tracked outside sandboxes, because they begin only while no fault affects requests.
+4. Before a copy, batching windows end at once. A shard is skipped if its records have failed three times, unless they have
+   at most five retries. Only an upstream's published records count.
 """
 
 from collections.abc import AsyncIterator, Sequence

@@ -2,6 +2,7 @@
 
 `trinamo.server.service.run_holds` has the protocol. Only a server whose own process listens at the URL's port on this machine
 gets a hold. A tunnel, a container's port or a network may end the connection during a test, or report its end days later.
+Subprocesses and forks do not keep the hold open, so what they write after pytest's end stays.
 """
 
 import json

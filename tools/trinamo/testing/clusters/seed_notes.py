@@ -1,4 +1,4 @@
-"""Where the notes about seeds appear, such as "table orders already exists, so the items of orders.csv were not loaded".
+"""Where the notes about item files appear, such as "table orders already exists, so the items of orders.csv were not loaded".
 
 Many tests share one load of their declared tables, so its notes go to pytest's summary. Those of a call of `load` go to
 stderr.
@@ -13,7 +13,7 @@ class SeedNotes(NamedTuple):
 
     add_to_summary: Callable[[str], None] | None = None
     other_types: Collection[str] = ()
-    """The columns whose types come from the settings. They may be meant for other seeds, so their absence gets no note."""
+    """The columns whose types come from the settings. They may be meant for other files, so their absence gets no note."""
     is_for_settings: bool = False
     """Whether the files are those of pytest's settings, so that a message names a setting and not an argument."""
 

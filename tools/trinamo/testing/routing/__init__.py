@@ -1,4 +1,4 @@
-"""Routes the requests of botocore, aiobotocore and `trinamo.client` to the cluster of the tests (docs/design/pytest.md#routing).
+"""Routes the requests of botocore, aiobotocore and `trinamo.client` to the cluster of the tests (docs/reference/pytest.md#routing).
 
     client = boto3.client("dynamodb", endpoint_url="http://localhost:8000")     # in the application
 
@@ -17,7 +17,8 @@ A client may be older than its test, so the decision is made for each request:
 3. The running tests, fixtures and mocks each hold a *claim*, which says which requests the cluster takes. The first test claims
    none, and the second all.
 4. `destinations` decides from the aim and the claim. The router then changes the URL, and perhaps the credentials. If the cluster
-   is in this process, `transports` hands the request to its thread without a socket.
+   is in this process, `transports` hands the request to its thread without a socket. Faults, retries and timeouts
+   still behave as over HTTP.
 
 The second request fails because of the *guard*: in a project that uses Trinamo, a client without a chosen endpoint never reaches
 AWS. Once a test has used one of Trinamo's fixtures, the cluster takes such *unanswered* requests instead. Subprocesses and other

@@ -1,7 +1,8 @@
 """Applies the router's decision to one attempt of `trinamo.client`, over HTTP or TCP. moto never answers this client.
 
 Unlike botocore, this client is routed only if its request could touch data that is not the test's
-(`SdkRouter.endangers_data`). So a test can still connect it to a server of its own, or to a closed port.
+(`SdkRouter.endangers_data`). So a test can still connect it to a server of its own, or to a closed port. botocore is
+routed in those cases too, because suites rely on routing to replace an emulator that they start.
 """
 
 from collections.abc import Mapping

@@ -2,6 +2,7 @@
 
 With `--trinamo`, moto's clients and those of the project's endpoint have separate data. The cluster holds the data of one side at
 a time, and changes it when a request for the other side comes. Without turns, an earlier request could arrive after that change.
+aiobotocore's requests do not take turns, so a test must not send them to both sides at once.
 """
 
 import threading

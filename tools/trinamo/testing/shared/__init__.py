@@ -27,7 +27,7 @@ are then on one of two *sides*: that of moto, whose data ends when moto resets, 
 whose data lasts.
 
 The *kind* of a cluster is the options that it cannot change while it runs, such as its mode. The *backend* is where the
-cluster is: in a thread of this process, or at a running server. docs/design/test-data.md has all rules.
+cluster is: in a thread of this process, or at a running server. docs/design/test-data.md lists the rules' modules.
 
     cluster           takes the events of pytest, of mocks and of requests
     scopes            decides who owns the present writes, and when they end; it is pure

@@ -2,7 +2,9 @@
 
 A trigger calls a function with the records of a table's stream. The reset between two tests ends all triggers, but the
 fixture does not run again. So its triggers are *renewed*: they start again at the end of their streams. A renewal ends
-before a test that does not request the fixture.
+before a test that does not request the fixture. Tests that share one state run the trigger until the first reset anyway.
+
+A test's trigger of the same name replaces the fixture's. If it has the same handler, it continues after the processed records.
 """
 
 from collections.abc import Collection

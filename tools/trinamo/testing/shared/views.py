@@ -1,6 +1,6 @@
 """Decides which parts a writer sees, and which kind of cluster has them. This is a pure function.
 
-The table in docs/design/test-data.md says who sees which writes, and `_sees` implements it. A part is *fixed* if it was
+`_sees` implements docs/reference/pytest.md#tables-and-data, which says who sees which writes. A part is *fixed* if it was
 prepared for tests that use Trinamo. A view with such a part must have that part's kind of cluster. The data of the run
 and of other tests can move to a cluster of another kind, as long as its account and Regions stay.
 
