@@ -103,9 +103,9 @@ export const Trade = new Entity({
 
 
 @pytest.mark.usefixtures("cluster")
-def test_the_guide_s_function_gives_items_the_keys_of_electrodb(tmp_path, monkeypatch):
+def test_the_manual_s_function_gives_items_the_keys_of_electrodb(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    page = (ROOT / "docs/server/change-a-table.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/backfill.md").read_text(encoding="utf-8")
     [code] = [block["code"] for block in BLOCK.finditer(page) if "__edb_e__" in block["code"]]
     Path("model.ts").write_text(ENTITY, encoding="utf-8")
     Path("keys.ts").write_text(code, encoding="utf-8")
