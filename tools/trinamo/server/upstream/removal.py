@@ -1,4 +1,8 @@
-"""Removes what a run has created, and nothing else (`trinamo.server.upstream.ownership`)."""
+"""Removes what a run has created, and nothing else (`trinamo.server.upstream.ownership`).
+
+A table that is in use, as by an import or a new GSI, delays the next test by at most `BETWEEN_TESTS_S`. The end of a run waits
+`WAIT_MAX_S` for that table, and then leaves it to the next run.
+"""
 
 import math
 from typing import Final
