@@ -7,13 +7,13 @@ from project.sources import sources
 
 SETTINGS = {
     "TRINAMO_URL": "The server that commands and the npm package use.",
-    "TRINAMO_CONTROL_TOKEN": "The token of the control API, for the server and its clients.",
+    "TRINAMO_CONTROL_TOKEN": "The control token, for the server and its clients.",
     "TRINAMO_PRICES": "A file with prices for cost estimates.",
     "TRINAMO_WORDING": "The wording of DynamoDB's errors: `newer`, `older` or `dynamodb-local`.",
     "TRINAMO_STORAGE_ENGINE": "`rocksdb` or `portable`. An existing data directory keeps its engine.",
     "TRINAMO_PORTABLE_MEMORY": "The memory for the items of the portable engine, such as `2GiB`. Beyond it, writes are rejected.",
     "TRINAMO_STREAM_DELAY": "The seconds that triggers and `trinamo copy --follow` wait for another database's stream.",
-    "TRINAMO_REPLAY": "The token that `simulate` replays without pytest.",
+    "TRINAMO_REPLAY": "The replay token of the run that `simulate` repeats without pytest.",
     "TRINAMO_CACHE XDG_CACHE_HOME": "The npm package installs its server into `$TRINAMO_CACHE`, `$XDG_CACHE_HOME/trinamo` or `~/.cache/trinamo`.",
     "XDG_STATE_HOME": "Where Trinamo lists the tables that it has created in an upstream.",
     "XDG_CONFIG_HOME": "Where `trinamo run --chaos` looks for the flags that `go env -w` has saved.",

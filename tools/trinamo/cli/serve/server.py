@@ -58,7 +58,7 @@ control_token_option = click.option(
     "--control-token",
     envvar="TRINAMO_CONTROL_TOKEN",
     show_envvar=True,
-    help="Require this token for changes through the control API (/_trinamo/). Without a token, changes are accepted only on loopback.",
+    help="Require this secret for changes through the control API (/_trinamo/). Without it, changes are accepted only on loopback.",
 )
 
 
