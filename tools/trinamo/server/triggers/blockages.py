@@ -4,6 +4,7 @@
    function has reported it and not the whole batch.
 2. A record is skipped only when a call with it alone fails after the request. So a skip cannot overtake a call, and drops
    no record that the function can process.
+3. With a data directory, a skip is stored before its request is answered.
 """
 
 from collections.abc import Mapping
