@@ -178,7 +178,7 @@ def environment() -> Iterator[str]:
     yield "## AWS's variables"
     yield (
         "The client and the commands read AWS's variables for [credentials, endpoints and proxies](../client/services.md#on-aws)."
-        " The test tools [replace or remove](../testing/run.md#the-environment) those that could lead to AWS. Trinamo also handles these:"
+        " The test tools [replace or remove](run.md#the-environment) those that could lead to AWS. Trinamo also handles these:"
     )
     yield names(sorted(variables.of_aws() - variables.described())) + "."
 
