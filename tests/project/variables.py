@@ -25,7 +25,7 @@ SET_BY_RUN = {
     "AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY": "`test`, or those of `--test-keys`. With `--auth`, the first key of the account that has the `--init` tables.",
     "AWS_REGION AWS_DEFAULT_REGION": "The Region in your environment, unless all `--init` tables are elsewhere. Otherwise the first table's Region, or us-east-1.",
     "TRINAMO_TCP_URL TRINAMO_CONTROL_TOKEN": "The address of `--tcp-port` and the `--control-token`, if given.",
-    "AWS_SDK_UA_APP_ID": "Your own app ID, followed by [the run's mark](run.md#your-dev-cluster).",
+    "AWS_SDK_UA_APP_ID": "Your own app ID, followed by a mark that identifies the run.",
     "TRINAMO_TEST_KEYS": "The value of `--test-keys`, if given.",
     "TRINAMO_RUN": "A value that differs for each execution of the command.",
     "TRINAMO_ROOT": "The working directory. Paths in findings are relative to it.",
