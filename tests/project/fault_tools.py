@@ -26,7 +26,7 @@ SIMULATED = {
         "As for `hold`",
     ),
     "pause": (
-        "The caller's threads, tasks and timeouts stop before it sends the request, or with `pause_after` in a token, before it gets the response.",
+        "The caller's threads, tasks and timeouts stop before it sends the request, or with `pause_after` in a replay token, before it gets the response.",
         "As for `hold`",
     ),
     "lost_answer": (

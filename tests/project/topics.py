@@ -19,11 +19,12 @@ ABOUT_HELPERS = (
     " There, `transact` takes a document client of `@aws-sdk/lib-dynamodb`, and throws `Rejected` in place of a false result."
 )
 CODE = re.compile(r"(^```.*?^```$)", re.DOTALL | re.MULTILINE)
+EXAMPLE = re.compile(r"^Example: \[`(\w+)`\]\(#[\w-]+\)\.$", re.MULTILINE)
 LINK = re.compile(r"\[(?P<text>[^\[\]]+)\]\((?P<page>[^)#]*)#?(?P<anchor>[^)]*)\)")
 
 
 def topics(rules_page: str) -> str:
-    rules = dict(sections(rules_page))
+    rules = dict(sections(with_examples(rules_page)))
     for name, row in adviser_rows(rules_page):
         rules[name] = f"{rules.get(name, '').rstrip()}\n\n{row}"
     texts = {name: for_terminal(name, rules) for name in sorted(rules)}
@@ -45,6 +46,13 @@ def index() -> str:
         f"{heading}\n" + "".join(f"  {name:<{width}}  {text}\n" for name, text in sorted(rows.items()))
         for heading, rows in groups.items()
     )
+
+
+def with_examples(page: str) -> str:
+    """The page shows a fixed function once, and links to it elsewhere. A topic is read alone, so it gets the code."""
+    source = (ROOT / "docs/examples/library_fixed.py").read_text(encoding="utf-8")
+    code = {name: text for text, name in re.findall(r"(?ms)^(def (\w+)\(.*?\n)(?=\n\n\S|\Z)", source)}
+    return EXAMPLE.sub(lambda link: f"```python\n{code[link[1]]}```", page)
 
 
 def sections(page: str) -> list[tuple[str, str]]:

@@ -1,4 +1,4 @@
-"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/bugs/findings.md).
+"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/bugs/chaos.md).
 
     def deposit(table, amount):                  # bank.py, the code under test
         item = table.get_item(Key=KEY)["Item"]
