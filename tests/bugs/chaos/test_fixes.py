@@ -73,7 +73,7 @@ FITTING = {
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     folder = shutil.copytree(PROJECT, tmp_path_factory.mktemp("fixes") / "project")
-    shutil.copy(PROJECT.parents[2] / "docs/recipes/transact.py", folder)
+    shutil.copy(PROJECT.parents[3] / "docs/recipes/transact.py", folder)
     shutil.copy(PROJECT.parent / "load.py", folder)
     return folder
 
