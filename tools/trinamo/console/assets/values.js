@@ -180,7 +180,7 @@ export function toPlainText(value, indent = "") {
 }
 
 // As JSON.parse, which would silently keep the last value of a name that an object has twice.
-export function parseJson(written) {
+function parseJson(written) {
   const value = JSON.parse(written);
   const objects = []; // the names of each open one
   for (const [token, string, colon] of written.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}]/g)) {
@@ -196,10 +196,19 @@ export function parseJson(written) {
 }
 
 const NUMBER = "\u0000number";
+const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
+
+// DynamoDB JSON has no bare numbers, and JSON.parse would round them.
+export function fromTypedText(written) {
+  const item = parseJson(written);
+  const number = written.match(STRING_OR_NUMBER)?.find((token) => token[0] !== '"');
+  if (number) throw new Error(`In DynamoDB JSON, a number needs quotes and a type: {"N": "${number}"}.`);
+  return item;
+}
 
 export function fromPlainText(written) {
   parseJson(written); // its error names the place
-  const marked = written.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) =>
+  const marked = written.replace(STRING_OR_NUMBER, (token) =>
     token[0] === '"' ? token : JSON.stringify({ [NUMBER]: token }),
   );
   return fromTree(JSON.parse(marked));
