@@ -109,10 +109,15 @@ def test_a_selected_item_that_changes_during_the_deletion_stays(browser, user):
     assert list(user.stored(HOME, "orders")) == ["k07"]
 
 
-def test_a_deletion_compares_the_shown_attributes_and_counts_only_what_it_deleted(browser, user):
+def test_a_deletion_shows_hidden_attributes_first_and_counts_only_what_it_deleted(browser, user):
     select_all(user, "&partiql=SELECT id, n, customer.nothing FROM orders")
     change(user, "k03", hidden={"S": "not on the screen"})
     remove(user, "k04")
+    browser.click("Delete")
+    browser.wait_for("27 selected items have attributes that the grid did not show")
+    user.check()
+    browser.click("Close")
+    browser.click(f"Delete {len(IDS)} items")
     browser.click("Delete")
     browser.wait_for("27 items deleted from orders in us-east-1. 1 item was gone already.")
     assert user.stored(HOME, "orders") == {}

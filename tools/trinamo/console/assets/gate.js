@@ -1,7 +1,8 @@
 // The gate: the only code of the console that can write, through DynamoDB's API or under /_trinamo/.
 //
 // 1. A write needs a gesture: the event of a click, a key or a submitted form, while its handler runs. A gesture serves once.
-// 2. The gesture fixes a target. Its writer rejects any other request, and ends with its work.
+// 2. The gesture fixes a target. Its writer rejects any other request, and ends with its work. It may also put back an item
+//    that one of its own writes has replaced.
 // 3. The second click of a double click is no gesture, and neither is the repeat of a held key.
 // 4. Neither is a click that quickly follows another at the same point, if the page has meanwhile put another button there.
 //
@@ -48,6 +49,7 @@ class Writer {
   #target;
   #requests;
   #sent = new Set();
+  #replaced = new WeakSet(); // the items that its writes have returned
   #permitsItem;
   #stopping = new AbortController();
 
@@ -69,16 +71,28 @@ class Writer {
   }
 
   async call(operation, parameters) {
-    const { place, table, statement, backup } = this.#target;
+    const { table, statement, backup } = this.#target;
     const { TableName, TargetTableName, RequestItems = {}, Statement, BackupArn } = parameters;
     const tables = [TableName, TargetTableName, ...Object.keys(RequestItems)].filter((name) => name !== undefined);
     const batched = Object.values(RequestItems).flat().map((request) => request.PutRequest ?? request.DeleteRequest);
     const items = [parameters, ...batched].flatMap((request) => request.Item ?? request.Key ?? []);
     const isOfTarget = tables.every((name) => name === table) && Statement === statement && BackupArn === backup;
     if (!isOfTarget || !items.every(this.#permitsItem)) throw new Error(`This ${operation} has another target than you chose.`);
-    const note = () => /Item|Statement/.test(operation) && noteWrite(table);
     const id = operation === "DeleteItem" ? `${operation} ${JSON.stringify(parameters.Key)}` : operation;
-    return this.#send(operation, () => sendOperation(place, operation, parameters).finally(note), id);
+    const answer = await this.#send(operation, () => this.#perform(operation, parameters), id);
+    if (answer.Attributes) this.#replaced.add(answer.Attributes);
+    return answer;
+  }
+
+  // Undoes a write, also after a stop. `Item` is the `Attributes` of that write's response.
+  async putBack(Item, parameters) {
+    if (!this.#replaced.delete(Item)) throw new Error("Only an item that was just replaced can be put back.");
+    return this.#perform("PutItem", { ...parameters, TableName: this.#target.table, Item });
+  }
+
+  #perform(operation, parameters) {
+    const { place, table } = this.#target;
+    return sendOperation(place, operation, parameters).finally(() => /Item|Statement/.test(operation) && noteWrite(table));
   }
 
   // control("POST faults", { verb: "crash", node: "n1" })

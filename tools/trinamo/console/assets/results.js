@@ -52,6 +52,13 @@ export class Results {
     this.selected = new Set(this.rows.filter((row) => earlier.selected.has(row)));
   }
 
+  // Takes a map from rows to their replacements, which are selected if those rows were.
+  replaceRows(replacements) {
+    const replace = (row) => replacements.get(row) ?? row;
+    this.rows = this.rows.map(replace);
+    this.selected = new Set([...this.selected].map(replace));
+  }
+
   // Adds the response of `send(parameters)`, which must add those parameters to its request.
   async receive(send) {
     const started = performance.now();

@@ -1,12 +1,13 @@
-// Deletes the selected rows. If one of their items has changed since it was loaded, none is deleted.
+// Deletes the selected rows, but only if each of them shows its whole item as it is stored. Otherwise none is deleted.
 
 import { count, h } from "./dom.js";
 import { call } from "./api.js";
 import { confirm, open } from "./dialogs.js";
 import { itemsTarget, placeText } from "./namespace.js";
 import { notice, withProgress } from "./notices.js";
+import { indexes } from "./query.js";
 import { readSelect } from "./statement.js";
-import { ItemChanged, differenceTable, readStored, replaceRead } from "./unchanged.js";
+import { ItemChanged, differenceTable, readStored, replaceSeen } from "./unchanged.js";
 import { attributeOf, keyOf, keyText, same } from "./values.js";
 
 const NAMED_MAX = 5; // keys in a text
@@ -15,13 +16,15 @@ const AT_ONCE = 25; // requests; BatchWriteItem takes no conditions
 
 const others = (all) => (all.length > NAMED_MAX ? ` and ${(all.length - NAMED_MAX).toLocaleString("en")} more` : "");
 
-// `done()` is called when the rows may be outdated.
-export function deleteSelected(results, done) {
+// `refresh()` is called when the rows may be outdated, and `redraw()` when the results have got other rows.
+export function deleteSelected(results, { refresh, redraw }) {
   const { place, table } = results;
   const rows = [...results.selected];
   const textOf = (item) => keyText(keyOf(item, table.KeySchema));
   const keys = rows.map((row) => keyOf(row, table.KeySchema));
   const where = `${table.TableName} in ${placeText(place)}`;
+  const target = { ...itemsTarget(place, table), requests: ["DeleteItem"], keys };
+  let done = refresh;
   const work = async (writer) => {
     const stored = new Map();
     await withProgress(writer, `Comparing items of ${where}`, keys.length, async (advance) => {
@@ -31,9 +34,19 @@ export function deleteSelected(results, done) {
         advance(batch.length);
       }
     });
-    const pairs = rows.filter((row) => stored.has(textOf(row))).map((row) => shownParts(results, row, stored.get(textOf(row))));
-    const changed = pairs.filter(([seen, now]) => !same(seen, now));
-    if (changed.length) return showChanges({ place, table: table.TableName }, changed, textOf);
+    const pairs = rows.map((row) => [row, stored.get(textOf(row))]).filter(([, item]) => item);
+    const changed = pairs.map((pair) => shownParts(results, pair)).filter(differs);
+    if (changed.length) {
+      const text = "changed in the meantime. Review the rows, and select them again.";
+      return showDifferences(target, changed, text, textOf);
+    }
+    const partial = pairs.filter(differs);
+    if (partial.length) {
+      results.replaceRows(new Map(partial));
+      done = redraw;
+      const text = "attributes that the grid did not show. It now shows the whole items. Review them, and click Delete again.";
+      return showDifferences(target, partial, text, textOf);
+    }
     const kept = [];
     const deleted = await withProgress(writer, `Deleting items of ${where}`, stored.size, (advance) =>
       deleteItems(writer, table, [...stored.values()], advance, kept),
@@ -47,10 +60,11 @@ export function deleteSelected(results, done) {
     return notice(text.filter(Boolean).join(" "), kept.length ? "caution" : "info");
   };
   const named = keys.slice(0, NAMED_MAX).map((key) => h("code.line-of-list", keyText(key)));
-  const target = { ...itemsTarget(place, table), requests: ["DeleteItem"], keys };
   const text = [h("span", named, others(keys)), "This cannot be undone."];
-  confirm(`Delete ${count(keys.length, "item")}?`, text, "Delete", target, (writer) => work(writer).finally(done));
+  confirm(`Delete ${count(keys.length, "item")}?`, text, "Delete", target, (writer) => work(writer).finally(() => done()));
 }
+
+const differs = ([row, item]) => !same(row, item);
 
 async function readItems(writer, table, Keys) {
   const { TableName } = table;
@@ -60,20 +74,26 @@ async function readItems(writer, table, Keys) {
   return items.filter(Boolean);
 }
 
-// Returns a row and its stored item, with the attributes that the row can show. A nested value has no name in the item.
-function shownParts({ request, source }, row, stored) {
-  if (!source.isPartial) return [row, stored];
-  const { Statement } = request.parameters;
-  const paths = Statement && readSelect(Statement).paths;
+// Returns a row and its stored item, with only the attributes that the request has asked for, present or not.
+function shownParts(results, pair) {
+  if (!results.source.isPartial) return pair;
+  const names = requestedNames(results);
+  return pair.map((item) => Object.fromEntries(Object.entries(item).filter(([name]) => names.includes(name))));
+}
+
+function requestedNames({ table, request: { parameters }, source }) {
+  const paths = parameters.Statement && readSelect(parameters.Statement).paths;
+  // A nested value has no name in the item.
   const isTopLevel = (name) => paths.every((path) => path.length === 1 || path.at(-1) !== name);
-  const names = paths ? paths.filter((path) => path.length === 1).flat().filter(isTopLevel) : Object.keys(row);
-  return [row, stored].map((item) => Object.fromEntries(Object.entries(item).filter(([name]) => names.includes(name))));
+  if (paths) return paths.filter((path) => path.length === 1).flat().filter(isTopLevel);
+  const { KeySchema = [], Projection } = indexes(table).find((each) => each.IndexName === source.index) ?? {};
+  return [...[...table.KeySchema, ...KeySchema].map((key) => key.AttributeName), ...(Projection?.NonKeyAttributes ?? [])];
 }
 
 // Adds the items that have changed after all to `kept`.
 async function deleteItems(writer, table, items, advance, kept) {
   const remove = (item) =>
-    replaceRead(writer, table, item, null).then(
+    replaceSeen(writer, table, item, null).then(
       () => advance(1),
       (error) => {
         if (!(error instanceof ItemChanged)) throw error;
@@ -87,15 +107,15 @@ async function deleteItems(writer, table, items, advance, kept) {
   }
 }
 
-function showChanges(target, changed, textOf) {
+function showDifferences({ place, table }, changed, text, textOf) {
   const change = ([seen, now]) => h("div.conflict", h("code", textOf(seen)), differenceTable("As loaded", seen, now));
   const build = (close) =>
     h(
       "div.fields",
-      h("p", `${count(changed.length, "selected item has", "selected items have")} changed in the meantime. Review the rows, and select them again.`),
+      h("p", `${count(changed.length, "selected item has", "selected items have")} ${text}`),
       changed.slice(0, NAMED_MAX).map(change),
       others(changed),
       h("footer", h("button", { type: "button", autofocus: true, onclick: close }, "Close")),
     );
-  open("Nothing was deleted", build, { target });
+  open("Nothing was deleted", build, { target: { place, table } });
 }

@@ -1,7 +1,7 @@
 // Writes that replace or delete only the item that the user has seen.
 //
 // No condition says "and no other attributes". So the item is compared first, the write has a condition on its attributes, and what
-// it replaced is compared once more.
+// it replaced is compared once more. If that had gained an attribute in between, it is put back.
 
 import { h, table } from "./dom.js";
 import { call } from "./api.js";
@@ -25,8 +25,22 @@ export async function readStored(writer, { TableName, KeySchema }, item) {
 
 // Replaces the item that was `seen` by `item`. Either may be missing, for a creation or a deletion. Throws `ItemChanged`.
 export async function replaceSeen(writer, table, seen, item) {
-  if (seen) await checkStored(writer, table, seen, seen);
-  await replaceRead(writer, table, seen, item);
+  const { TableName, KeySchema } = table;
+  const Key = keyOf(seen ?? item, KeySchema);
+  const [operation, request] = item ? ["PutItem", { TableName, Item: item }] : ["DeleteItem", { TableName, Key }];
+  if (seen) await checkStored(writer, table, Key, seen);
+  try {
+    const { Attributes: replaced } = await writer.call(operation, { ...request, ...conditionOf(seen, Key), ReturnValues: "ALL_OLD" });
+    if (replaced && !same(replaced, seen)) await putBack(writer, Key, { seen, replaced, item });
+  } catch (error) {
+    if (error.code === "ConditionalCheckFailedException") throw new ItemChanged(await readStored(writer, table, Key));
+    // Alternator's write isolation `forbid_rmw` rejects all conditions. A read before the write is then the only check.
+    if (error.code !== "ValidationException" || !error.message.includes("forbid_rmw")) throw error;
+    await checkStored(writer, table, Key, seen ?? undefined);
+    await writer.call(operation, request);
+    if (!warned.has(writer)) notice("This table forbids conditions, so a change at the same moment may have been overwritten.");
+    warned.add(writer);
+  }
 }
 
 async function checkStored(writer, table, key, expected) {
@@ -34,24 +48,22 @@ async function checkStored(writer, table, key, expected) {
   if (!same(stored, expected)) throw new ItemChanged(stored);
 }
 
-// As `replaceSeen`, for an item that was just `read` in full.
-export async function replaceRead(writer, table, read, item) {
-  const { TableName, KeySchema } = table;
-  const Key = keyOf(read ?? item, KeySchema);
-  const [operation, request] = item ? ["PutItem", { TableName, Item: item }] : ["DeleteItem", { TableName, Key }];
+// Undoes the write of `item`, and throws `ItemChanged`. If it cannot, a notice has the values that were lost.
+async function putBack(writer, key, { seen, replaced, item }) {
+  let newer;
   try {
-    const { Attributes: replaced = {} } = await writer.call(operation, { ...request, ...conditionOf(read, Key), ReturnValues: "ALL_OLD" });
-    const lost = differing(read, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
-    if (lost.length) notice(`A concurrent change to ${keyText(Key)} was lost. ${lost.join(", ")}`, "error");
-  } catch (error) {
-    if (error.code === "ConditionalCheckFailedException") throw new ItemChanged(await readStored(writer, table, Key));
-    // Alternator's write isolation `forbid_rmw` rejects all conditions. A read before the write is then the only check.
-    if (error.code !== "ValidationException" || !error.message.includes("forbid_rmw")) throw error;
-    await checkStored(writer, table, Key, read ?? undefined);
-    await writer.call(operation, request);
-    if (!warned.has(writer)) notice("This table forbids conditions, so a change at the same moment may have been overwritten.");
-    warned.add(writer);
+    ({ Attributes: newer } = await writer.putBack(replaced, { ...conditionOf(item, key), ReturnValues: "ALL_OLD" }));
+  } catch {
+    reportLoss(key, seen, replaced);
+    return;
   }
+  if (newer) reportLoss(key, item, newer);
+  throw new ItemChanged(replaced);
+}
+
+function reportLoss(key, expected, replaced) {
+  const lost = differing(expected, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
+  if (lost.length) notice(`A concurrent change to ${keyText(key)} was lost. ${lost.join(", ")}`, "error");
 }
 
 // The condition that an item still has these attributes, or is still missing.
