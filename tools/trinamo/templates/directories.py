@@ -10,6 +10,7 @@ from trinamo.templates import amplify, cdk, terraform
 from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.formats import TERRAGRUNT, read_file
+from trinamo.templates.other_files import is_of_other_tool
 from trinamo.templates.reading import Reading, members
 from trinamo.templates.terraform.files import configuration_paths, is_configuration
 from trinamo.templates.unread_files import unread_files
@@ -68,7 +69,10 @@ def _is_dump(directory: Path) -> bool:
     schema = directory / _DUMPED_TABLE
     if not schema.is_file() or not ((directory / "data").is_dir() or list(directory.iterdir()) == [schema]):
         return False
-    return '"Table"' in read_source(schema).text
+    try:
+        return '"Table"' in read_source(schema).text
+    except ValueError:  # the reader of a dump reports it
+        return not is_of_other_tool(schema)
 
 
 def _read_dump(reading: Reading, directory: Path) -> None:

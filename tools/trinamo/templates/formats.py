@@ -38,13 +38,21 @@ _BY_MEMBER: Final = {
     "KeySchema": _UNNAMED,
     "partitionKey": "this file contains Amplify's inputs: give the directory build, which `amplify push` writes beside it",
     "TableNames": "this file contains only table names: give the output of `aws dynamodb describe-table` for each table",
-    "artifacts": "this is a CDK manifest: give its directory",
-    "app": "this file contains CDK settings: run `cdk synth`, and give the directory cdk.out",
-    "services": "this is a Docker Compose or Serverless Compose file: give the template of a service",
-    "apiVersion": "this is a Kubernetes manifest, which is not supported: give the output of `aws dynamodb describe-table`",
-    "runtime": "this is a Pulumi project, which is not supported: give the output of `aws dynamodb describe-table`",
     "tables": '"tables" contains no CreateTable request with a TableName',
 }
+_DESCRIBE: Final = "which is not supported: give the output of `aws dynamodb describe-table`"
+_OF_TOOLS: Final = (
+    ("manifest.json", {"artifacts"}, "this is a CDK manifest: give its directory"),
+    ("cdk.json", {"app"}, "this file contains CDK settings: run `cdk synth`, and give the directory cdk.out"),
+    (
+        "*compose*",
+        {"services"},
+        "this is a Docker Compose or Serverless Compose file: give the template of a service",
+    ),
+    ("*", {"apiVersion", "kind"}, f"this is a Kubernetes manifest, {_DESCRIBE}"),
+    ("Pulumi.*", {"runtime"}, f"this is a Pulumi project, {_DESCRIBE}"),
+)
+"""A tool's file name and keys. The keys alone are too common."""
 
 
 def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
@@ -131,8 +139,12 @@ def _read_template(reading: Reading, source: Source, tree: Request, region: str 
         tree = {"Resources": tree}
     is_empty_stack = {"Parameters", "Rules"} <= tree.keys()  # as CDK writes one
     if "Resources" not in tree and "AWSTemplateFormatVersion" not in tree and not is_empty_stack:
+        reasons = [reason for name, reason in _BY_MEMBER.items() if name in tree]
+        reasons += [
+            why for name, keys, why in _OF_TOOLS if Path(source.name).match(name) and keys <= tree.keys()
+        ]
         reason = next(
-            (reason for name, reason in _BY_MEMBER.items() if name in tree),
+            iter(reasons),
             'this file contains no CreateTable request, no "tables" or "items", and no CloudFormation, SAM, '
             "Serverless or Terraform resources",
         )

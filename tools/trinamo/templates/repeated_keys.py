@@ -2,6 +2,8 @@
 
 import json
 import re
+from functools import partial
+from itertools import chain
 from typing import Any, Final
 
 from trinamo.server.init.source import Source
@@ -13,6 +15,7 @@ _OF_TERRAFORM: Final = "aws_dynamodb_table"
 _PRIMARY_KEYS: Final = ("KeySchema", "KeyAttributes")  # of a request or description, and of NoSQL Workbench
 _TABLE: Final = re.compile("|".join([_TYPE.pattern, f'"{_OF_TERRAFORM}"', *_PRIMARY_KEYS]))
 _REPEATABLE: Final = ("<<", "//")  # YAML's merges, and comments in Terraform's JSON
+_CONVERTED: Final = {f"tag:yaml.org,2002:{each}" for each in ("str", "int", "float", "bool")}
 _REMEDY: Final = "only one value can be loaded, so merge them or remove one"
 
 
@@ -55,12 +58,21 @@ def check_repeated_keys(source: Source, *, has_items: bool = False) -> None:
             elif is_of_table or _TABLE.search(text, value.start_mark.index, value.end_mark.index):
                 lost = Source(source.name, line=key.start_mark.line + 1)
                 later_line = last[key.value].start_mark.line + 1
-                if _text_of(value, text) != _text_of(kept[key.value], text):
+                if not _are_equal(value, kept[key.value], is_typed=has_items):
                     raise Misdeclared(f"{lost}: {key.value} is repeated in line {later_line}; {_REMEDY}")
 
 
-def _text_of(node: Any, text: str) -> str:
-    return text[node.start_mark.index : node.end_mark.index]
+def _are_equal(one: Any, other: Any, *, is_typed: bool) -> bool:
+    """Compare nodes by value, whatever their quotes and the order of their keys. A template's 5 equals its "5", unless `is_typed`."""
+    tags = {one.tag, other.tag}
+    if one.id != other.id or (len(tags) > 1 and (is_typed or not tags <= _CONVERTED)):
+        return False
+    if one.id == "scalar":
+        return bool(one.value == other.value)
+    parts = [each.value for each in (one, other)]
+    if one.id == "mapping":
+        parts = [list(chain(*sorted(pairs, key=lambda pair: str(pair[0].value)))) for pairs in parts]
+    return len(one.value) == len(other.value) and all(map(partial(_are_equal, is_typed=is_typed), *parts))
 
 
 def _repeated_in_json(text: str) -> list[str] | None:
