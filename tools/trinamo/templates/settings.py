@@ -14,6 +14,7 @@ from trinamo.server.init.source import Source
 from trinamo.server.init.tables import LATEST_STREAM
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Path, unknown_members
+from trinamo.templates.creatable import creatable
 from trinamo.templates.misspellings import Misdeclared
 from trinamo.templates.reading import DeclaredTrigger, FindFunction, Reading, Request, text_of
 
@@ -98,7 +99,7 @@ def typed(value: Any, name: object = "") -> Any:
 
 def split_request(request: Request) -> tuple[Request, list[tuple[str, Request]]]:
     """Return the CreateTable request of a declared table, and the operations that make its other settings."""
-    creation, table = dict(request), {"TableName": request["TableName"]}
+    creation, table = creatable(request), {"TableName": request["TableName"]}
     updates = []
     for member, operation in ((TIME_TO_LIVE, "UpdateTimeToLive"), (RECOVERY, "UpdateContinuousBackups")):
         setting = creation.pop(member, None)
@@ -164,7 +165,7 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
 def refusal(request: Request) -> ApiError | None:
     """Return the error with which CreateTable would reject a request, if any."""
     try:
-        table_spec(read_request(CREATE_TABLE, deepcopy(request)))
+        table_spec(read_request(CREATE_TABLE, deepcopy(creatable(request))))
     except ApiError as error:
         return error
     return None

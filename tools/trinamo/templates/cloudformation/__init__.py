@@ -258,6 +258,6 @@ def _read_mapping(mapping: Node, stream: str, function: str) -> None:
         names += _construct_ids(function, resource)
         with suppress(Unresolved):  # the logical id is enough to name it
             names += filter(None, [resource["Properties"]["FunctionName"].evaluate()])
-    settings = {name: properties[name].evaluate() for name in TRIGGER_SETTINGS}
+    settings = {name: properties[name].setting() for name in TRIGGER_SETTINGS}
     find = partial(declared_function, template, function)
     add_trigger(template.reading, properties.source, table, map(str, names), settings, find)

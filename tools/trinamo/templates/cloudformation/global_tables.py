@@ -15,10 +15,11 @@ from trinamo.templates.cloudformation.tables import (
     add_stream_settings,
     common_request,
     completed,
+    global_indexes,
 )
 from trinamo.templates.cloudformation.template import Node
 from trinamo.templates.misspellings import Misdeclared
-from trinamo.templates.reading import DeclaredReplica, Request, members
+from trinamo.templates.reading import DeclaredReplica, Request, members, text_of
 from trinamo.templates.scaling import TRACKING, add_target_tracking, typed_scaling
 from trinamo.templates.settings import INSIGHTS, REPLICAS, typed
 
@@ -53,7 +54,7 @@ def read_global_table(name: str, resource: Node) -> None:
     with reading.optional(f"Replicas of table {name}", *REPLICAS):
         for each in properties["Replicas"].elements():
             with reading.optional(f"this replica of table {name}", *REPLICAS):
-                written[each["Region"].text()] = each
+                written[_region(each)] = each
     if here not in written and len(reading.found.unknown) > unknown_count:
         reading.mark_unknown(*_OF_REPLICA, *_THROUGHPUT)  # the unknown replica may be the one in this Region
     written = written or {here: properties.child("Replicas", None)}
@@ -73,12 +74,12 @@ def read_global_table(name: str, resource: Node) -> None:
 
     strong, witnesses = False, list[str]()
     with reading.optional(f"MultiRegionConsistency of table {name}", *REPLICAS):
-        mode = properties["MultiRegionConsistency"].evaluate()
+        mode = properties["MultiRegionConsistency"].setting()
         if mode not in (None, "EVENTUAL", "STRONG"):
             raise Misdeclared(
                 f"{properties['MultiRegionConsistency'].source}: this must be EVENTUAL or STRONG"
             )
-        witnesses = [each["Region"].text() for each in properties["GlobalTableWitnesses"].elements()]
+        witnesses = [_region(each) for each in properties["GlobalTableWitnesses"].elements()]
         strong = mode == "STRONG"
     for region, replica in replicas.items():
         settings, updates = _without_inherited(replica.request, first.request), list[tuple[str, Request]]()
@@ -93,15 +94,19 @@ def read_global_table(name: str, resource: Node) -> None:
 def read_cdk_replica(resource: Node) -> None:
     """Read a resource of the type `CDK_REPLICA`. Raises `ValueError`."""
     template, properties = resource.template, resource["Properties"]
-    table, region = properties["TableName"].text(), properties["Region"].text()
+    table, region = properties["TableName"].text(), _region(properties)
     template.reading.found.replicas.append(
         DeclaredReplica(resource.source, table, template.region, region, {})
     )
 
 
+def _region(replica: Node) -> str:
+    return text_of(replica["Region"].setting(), replica["Region"].source)
+
+
 def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
     reading = properties.template.reading
-    request = common_request(name, properties)
+    request = common_request(name, properties, _OF_CAPACITY)
     encryption = request.get("SSESpecification")
     with reading.optional(f"a part of a replica of table {name}", *_OF_REPLICA):
         add_optional(request, replica)
@@ -120,9 +125,11 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
     with reading.optional(
         f"the capacity of table {name}, which is on demand here,", *_THROUGHPUT, Setting.INSIGHTS
     ):
+        for deferred in settings.values():
+            deferred |= {each: member and member().setting() for each, member in deferred.items()}
         for each in _OF_CAPACITY:
-            settings[""][each] = replica[each].evaluate() or properties[each].evaluate()
-        for index in replica[_INDEXES].evaluate() or ():
+            settings[""][each] = replica[each].setting() or properties[each].setting()
+        for index in global_indexes(name, replica[_INDEXES]):
             if str(index.get("IndexName")) not in settings:
                 raise Misdeclared(
                     f"{replica[_INDEXES].source}: table {name} has no index {index.get('IndexName')}: correct or remove it"

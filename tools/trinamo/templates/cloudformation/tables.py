@@ -1,5 +1,6 @@
 """The properties of CloudFormation's and SAM's tables, as CreateTable requests."""
 
+from collections.abc import Collection
 from functools import partial
 from typing import Any, Final
 
@@ -32,14 +33,8 @@ _NEEDED: Final = (
     "ProvisionedThroughput",
     TIME_TO_LIVE,
 )
-_OPTIONAL: Final = (
-    "DeletionProtectionEnabled",
-    "OnDemandThroughput",
-    "TableClass",
-    "WarmThroughput",
-    INSIGHTS,
-    RECOVERY,
-)
+_OPTIONAL_IN_INDEX: Final = ("OnDemandThroughput", "WarmThroughput", INSIGHTS)
+_OPTIONAL: Final = (*_OPTIONAL_IN_INDEX, "DeletionProtectionEnabled", "TableClass", RECOVERY)
 
 
 def table_request(name: str, kind: str, properties: Node) -> Request:
@@ -50,20 +45,23 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
     return completed(request, properties)
 
 
-def common_request(name: str, properties: Node) -> Request:
-    """Return what all types of tables have. Raises `ValueError`."""
+def common_request(name: str, properties: Node, deferred: Collection[str] = ()) -> Request:
+    """Return what all types of tables have. A `deferred` member of a GSI is a function that returns its node. Raises `ValueError`."""
     reading = properties.template.reading
     request: Request = {"TableName": name}
     for member in _NEEDED:
         with reading.deciding(*settings_of(member), only_adds=member.endswith("Indexes")):
-            if (value := properties[member].evaluate()) not in (None, []):
+            written = properties[member]
+            is_global = member == "GlobalSecondaryIndexes"
+            value = global_indexes(name, written, deferred) if is_global else written.setting()
+            if value not in (None, []):
                 request[member] = value
     with reading.deciding(Setting.STREAM):
-        view = properties["StreamSpecification"]["StreamViewType"].evaluate()
+        view = properties["StreamSpecification"]["StreamViewType"].setting()
     if view is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
         add_stream_settings(request, properties["StreamSpecification"])
-    elif typed(properties["StreamSpecification"]["StreamEnabled"].evaluate(), "Enabled"):
+    elif typed(properties["StreamSpecification"]["StreamEnabled"].setting(), "Enabled"):
         raise Misdeclared(
             f"{properties['StreamSpecification'].source}: this stream has no StreamViewType: add one"
         )
@@ -71,6 +69,23 @@ def common_request(name: str, properties: Node) -> Request:
         _convert_old_key(request, keys)
     add_optional(request, properties)
     return request
+
+
+def global_indexes(table: str, written: Node, deferred: Collection[str] = ()) -> list[Request]:
+    """Return GSIs without the optional settings that cannot be evaluated. Raises `ValueError`."""
+    reading, indexes = written.template.reading, []
+    for element in written.elements():
+        index: Request = {}
+        for name, member in element.entries():
+            if name in deferred:
+                index[name] = member
+            elif name in _OPTIONAL_IN_INDEX:
+                with reading.optional(f"{name} of an index of table {table}", *settings_of(name)):
+                    index[name] = member().setting()
+            else:
+                index[name] = member().evaluate() if name == "IndexName" else member().setting()
+        indexes.append({name: value for name, value in index.items() if value is not None})
+    return indexes
 
 
 def completed(request: Request, properties: Node) -> Request:
@@ -110,7 +125,7 @@ def add_optional(request: Request, properties: Node) -> None:
     for name, member in properties.entries():
         with reading.optional(f"{name} of table {request['TableName']}", *settings_of(name)):
             if name in _OPTIONAL:
-                request[name] = member().evaluate()
+                request[name] = member().setting()
             elif name == "Tags":
                 request[name] = _tags(member()) or None
             elif name == "SSESpecification":
@@ -132,7 +147,7 @@ def _tags(written: Node, setting: Setting = Setting.TAG) -> list[Request]:
 
 
 def _encryption(written: Node) -> Request | None:
-    if not typed(written["SSEEnabled"].evaluate(), "Enabled"):
+    if not typed(written["SSEEnabled"].setting(), "Enabled"):
         return None
     encryption = {"Enabled": True, "SSEType": written["SSEType"].evaluate()}
     with written.template.reading.optional("the encryption key", Setting.ENCRYPTION):
@@ -151,7 +166,7 @@ def _policy(written: Node) -> str | None:
 def _add_simple_key(request: Request, properties: Node) -> None:
     """Complete SAM's table, which has a partition key only."""
     key = properties["PrimaryKey"]
-    name, kind = key["Name"].evaluate() or "id", key["Type"].evaluate() or "String"
+    name, kind = key["Name"].evaluate() or "id", key["Type"].setting() or "String"
     implied = {
         "KeySchema": key_schema([name], []),
         "AttributeDefinitions": [{"AttributeName": name, "AttributeType": kind[:1]}],

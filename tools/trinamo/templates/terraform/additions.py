@@ -64,10 +64,11 @@ def _index(reading: Reading, source: Source, region: str | None, arguments: Argu
         f"{kind}CapacityUnits": known(provisioned.get(f"{kind.lower()}_capacity_units")) or 1
         for kind in ("Read", "Write")
     }
-    by_mode = {
-        "PROVISIONED": {"ProvisionedThroughput": units, **limits_of(arguments, "PROVISIONED")},
-        "PAY_PER_REQUEST": limits_of(arguments, "PAY_PER_REQUEST"),
-    }
+    table = _table_named(needed(arguments, "table_name"))
+    with reading.about(table):
+        limits = limits_of(reading, arguments, "PAY_PER_REQUEST", f"of an index of table {table}")
+    warm = {name: each for name, each in limits.items() if name == "WarmThroughput"}
+    by_mode = {"PROVISIONED": {"ProvisionedThroughput": units, **warm}, "PAY_PER_REQUEST": limits}
 
     def change(request: Request) -> None:
         indexes = request.setdefault(_INDEXES, [])
@@ -83,7 +84,7 @@ def _index(reading: Reading, source: Source, region: str | None, arguments: Argu
                     f"the attribute {name} has the type {defined[name]} in the table, not {code}"
                 )
 
-    return _table_named(needed(arguments, "table_name")), change
+    return table, change
 
 
 def _policy(

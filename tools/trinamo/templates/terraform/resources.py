@@ -118,10 +118,10 @@ def _add_optional(
         with reading.optional("the encryption key", Setting.ENCRYPTION):
             key = _get(first_block(table, "server_side_encryption"), "kms_key_arn")
             request["SSESpecification"] |= {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
-    with reading.optional(
-        f"the throughput limit {of_table}", Setting.ON_DEMAND_LIMIT, Setting.WARM_THROUGHPUT
-    ):
-        request |= limits_of(table, request["BillingMode"])
+    request |= limits_of(reading, table, request["BillingMode"], of_table)
+    indexes = blocks_of(table, "global_secondary_index")
+    for index, block in zip(request.get("GlobalSecondaryIndexes", ()), indexes, strict=True):
+        index |= limits_of(reading, block, request["BillingMode"], f"of an index {of_table}")
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
     with reading.optional(f"Tags {of_table}", Setting.TAG):
         for each in blocks_of(table, "tags_all") or blocks_of(table, "tags"):  # a block in Terraform 0.11
@@ -148,7 +148,7 @@ def _needed(table: Arguments) -> Request:
         )
     for index in blocks_of(table, "global_secondary_index"):
         everywhere = index_request(needed(index, "name"), index, keys_of(index))
-        everywhere |= _capacity(index, mode) | limits_of(index, mode)
+        everywhere |= _capacity(index, mode)
         request.setdefault("GlobalSecondaryIndexes", []).append(everywhere)
     if is_on(table, "stream_enabled"):
         request["StreamSpecification"] = {
@@ -229,12 +229,14 @@ def _capacity(block: Arguments, mode: str) -> Request:
     return {"ProvisionedThroughput": {"ReadCapacityUnits": read, "WriteCapacityUnits": write}}
 
 
-def limits_of(block: Arguments, mode: str) -> Request:
+def limits_of(reading: Reading, block: Arguments, mode: str, of_owner: str) -> Request:
+    """Return the on-demand limits and the warm throughput of a table or index, as far as they can be evaluated."""
     found = {}
     for member, (name, *arguments) in _THROUGHPUTS.items():
-        units = typed({_camel(each): _get(first_block(block, name), each) or None for each in arguments})
-        if units and (mode != "PROVISIONED" or member == "WarmThroughput"):
-            found[member] = units
+        with reading.optional(f"{member} {of_owner}", *settings_of(member)):
+            units = typed({_camel(each): _get(first_block(block, name), each) or None for each in arguments})
+            if units and (mode != "PROVISIONED" or member == "WarmThroughput"):
+                found[member] = units
     return found
 
 
