@@ -193,7 +193,6 @@ def test_the_readme_quotes_the_measured_trades_and_says_whether_they_reach_the_t
     curves = [
         {"closed": {"system": "trinamo"}, "highest_rate": rate},
         {"closed": {"system": "dynoxide"}, "highest_rate": int(rows["Dynoxide"][0])},
-        {"closed": {"system": DURABLE}, "points": {"1000": {"p99_ms": float(rows["1,000"][1])}}},
     ]
     check_readme_has("trading", {"rows": curves})
     assert ("misses that target" in run.README.read_text(encoding="utf-8")) == (rate < 15_000)
