@@ -1,4 +1,4 @@
-"""The lease with a heartbeat of docs/bugs/simulate.md."""
+"""The lease with a heartbeat of docs/reference/simulate.md."""
 
 import threading
 import time

@@ -77,9 +77,7 @@ def test_every_behaviour_has_a_planted_bug():
 
 
 def test_a_page_shows_a_real_report(examples):
-    shown = re.search(
-        r"shortened -->\n```text\n(.*?)```", (DOCS / "bugs/chaos.md").read_text(), re.DOTALL
-    )[1]
+    shown = re.search(r"shortened -->\n```text\n(.*?)```", (DOCS / "bugs/chaos.md").read_text(), re.DOTALL)[1]
     alone = run(examples.folder, "test_library.py::test_a_copy_is_reserved[faulty]", "--dynamodb-chaos")
     settings = (
         f"-o trio_mode=true -o trio_mode=false --rootdir={examples.folder} -p no:cacheprovider"  # of `run`

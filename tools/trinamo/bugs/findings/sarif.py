@@ -1,4 +1,9 @@
-"""A report as SARIF 2.1.0, the format that GitHub code scanning and many editors read."""
+"""A report as SARIF 2.1.0, the format that GitHub code scanning and many editors read.
+
+A result's `locations` begin with the line to fix, followed by up to 99 others outside test code. `relatedLocations` include
+lines of tests, and a race's diagram becomes `codeFlows`. A finding whose line is unknown is shown in a template of `--init` or
+`dynamodb_tables`, or else in another file.
+"""
 
 import hashlib
 from pathlib import PurePath, PureWindowsPath

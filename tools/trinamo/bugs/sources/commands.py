@@ -4,6 +4,8 @@ For a race that `trinamo run --chaos --init app.yaml --html out.html -- npm test
 
     trinamo run --chaos --init app.yaml --chaos-only race --chaos-test NAME -- npm test
 
+If a finding may need another test's call or data, its command runs all the tests of the run.
+
 A command `for_file` goes into a report that others may read, so it hides more values than one for the terminal.
 """
 

@@ -9,6 +9,13 @@
 A rerun shows whether the test has passed, but not what a call has returned. So more verdicts are only advice.
 
 A test takes the next check that no other test has taken. So tests that run at the same time share the work.
+
+* If a finding is confirmed or has failed the test, the test must pass undisturbed once more.
+* A table is identified by its order of creation in the test.
+* An outage ends when a trigger's function raises an error or returns `batchItemFailures`, since the trigger would otherwise
+  retry until the record expires.
+* A race depends on the test's values, so under `trinamo run` four tests get its check, or 32 while it is only advice. Tests
+  in sandboxes that share an execution all get it.
 """
 
 from collections.abc import Collection, Generator, Sequence

@@ -23,6 +23,11 @@ gate is closed from the first test on.
     fixtures, hook_buffers, queues, logs            let fixtures, hooks, queues and logs work behind the closed gate
     measurements                                    keeps the second pass out of the reports of other plugins
 
+Step 2 also restores the project's objects (`side_effects/objects.py`), and a request of Flask, Django or Starlette with its
+body, uploads, session and background tasks (`calls/web_requests.py`). Django's middleware is repeated together with the view,
+because it may hold a lock. Django's test database is restored with a savepoint, or with a copy of in-memory SQLite. The caches
+of functools and cachetools are emptied if a control run takes another path, unless a functools cache has created a table.
+
 A repeat may change only the run's own files. These are pytest's temporary folders, and what the process has created directly
 in the system's temporary folder, except by appending. A file there also counts if the ordinary run replaces it without
 reading it. `simulate` still names such scratch files.

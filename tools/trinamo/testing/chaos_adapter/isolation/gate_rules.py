@@ -1,4 +1,8 @@
-"""Decides which contacts pass the gate. `permits` is the table in docs/design/finding-bugs.md#the-gate."""
+"""Decides which contacts pass the gate (docs/design/finding-bugs.md#the-gate). `permits` has a case for each `ContactMaker`.
+
+A reporter's thread may do anything only after the last repeat. With `-x` or `--maxfail`, a confirmed bug is reported earlier,
+so its upload may be stopped.
+"""
 
 from enum import Enum, IntEnum, auto
 from typing import assert_never

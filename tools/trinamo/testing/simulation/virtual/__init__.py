@@ -22,6 +22,17 @@ can also do the work of another owner, as a shared event loop does. That owner i
     private, escapes      the values that callers do not share; the work that has left the world
     real_io, places       stops sockets and processes, and records other side effects; finds the user's line
 
+The world has these limits:
+
+* A thread from before the world stays outside it, and the world does not wait for it. A thread that a module starts once,
+  in the first run, ends with that run.
+* `asyncio.get_event_loop()` creates a loop for a caller, as in a main thread. So it also succeeds for code that would have no
+  loop in production.
+* C code that reads the system's clock keeps real time.
+* Python cannot end a thread that is blocked in C. Such a thread ends when its call returns, and does not delay the exit.
+* Ctrl-C takes effect when the driver next waits, so a thread that spins delays it by up to 10 seconds.
+* The wrappers that keep time-machine from overwriting the patches stay for the life of the process.
+
 It knows nothing of DynamoDB. Of its sibling packages it may import none.
 """
 
