@@ -49,9 +49,9 @@ def test_the_reset_of_a_seeded_table_is_measured_beside_moto(monkeypatch):
     assert result.exit_code == 0, result.output
     found = json.loads(result.stdout)
     times = found["cpu_ms"]
-    assert times["trinamo"].keys() - times["moto"].keys() == {"30 seeds and a trigger"}
+    assert times["trinamo"].keys() - times["moto"].keys() == {"30 items and a trigger"}
     assert all(milliseconds > 0 for each in times.values() for milliseconds in each.values())
-    assert "| 30 seeds and a stream |" in BENCHMARKS["seeded"].render(found)
+    assert "| 30 items and a stream |" in BENCHMARKS["seeded"].render(found)
 
 
 def test_further_tests_are_shown_with_their_ratio_to_moto():

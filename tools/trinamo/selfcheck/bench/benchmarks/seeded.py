@@ -75,11 +75,11 @@ def dynamodb(row):
 
 def write(folder: Path, system: str) -> None:
     rows = {
-        "one seed": (1, []),
-        f"{SEEDS:,} seeds": (SEEDS, []),
-        f"{SEEDS:,} seeds and a stream": (SEEDS, ["stream"]),
-        f"{SEEDS:,} seeds and PITR": (SEEDS, ["PITR"]),
-        f"{SEEDS:,} seeds and a trigger": (SEEDS, ["stream", "trigger"]),
+        "one item": (1, []),
+        f"{SEEDS:,} items": (SEEDS, []),
+        f"{SEEDS:,} items and a stream": (SEEDS, ["stream"]),
+        f"{SEEDS:,} items and PITR": (SEEDS, ["PITR"]),
+        f"{SEEDS:,} items and a trigger": (SEEDS, ["stream", "trigger"]),
     }
     settings = f"ROWS, TESTS, TIMES_FILE, DEFINITION = {(rows, TESTS, TIMES_FILE, DEFINITION)!r}"
     fixtures = _TRINAMO_FIXTURES if system == TRINAMO else _MOTO_FIXTURES
