@@ -1,4 +1,4 @@
-"""Thrifty replication in a whole cluster, in virtual time (docs/design/raft.md, rule 15)."""
+"""Thrifty replication in a whole cluster, in virtual time (docs/design/raft.md, rule 4)."""
 
 import pytest
 import trio

@@ -1,4 +1,4 @@
-"""A worker with an old catalog, or a request that arrives late, does no harm (docs/design/splits.md, rule 13)."""
+"""A worker with an old catalog, or a request that arrives late, does no harm (docs/design/splits.md, rule 9)."""
 
 from contextlib import suppress
 

@@ -1,4 +1,4 @@
-"""A split that is placed anew after the end of the range loses nothing (docs/design/splits.md, rule 15)."""
+"""A split that is placed anew after the end of the range loses nothing (docs/design/splits.md, rule 11)."""
 
 import pytest
 import trio

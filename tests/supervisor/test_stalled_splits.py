@@ -1,4 +1,4 @@
-"""A split that cannot go on has no effect on users, and ends (docs/design/splits.md, rules 14 and 15)."""
+"""A split that cannot go on has no effect on users, and ends (docs/design/splits.md, rules 10 and 11)."""
 
 from itertools import pairwise
 

@@ -3,6 +3,10 @@
 `table_address` turns a name or an ARN into an address. A `Namespace` says which of these addresses are the same table.
 
 A sandbox is an account that keeps its own tables even where all other accounts share theirs.
+
+The Region and the account are part of a table's address, and every layer behind the catalog uses the table's id instead.
+The Region comes from the request's signature. Authorization and the operations find a caller and its table with the same
+functions: `Keyring.identify`, `table_address` and `Namespace.locate`.
 """
 
 from typing import Final, NamedTuple

@@ -2,6 +2,9 @@
 
 A backup is a hidden table. It and a restored table are *filled* from a source, which has a `Hold` meanwhile
 (docs/design/backups.md). `trinamo.supervisor.tables.table_copies` copies the items.
+
+The catalog records the time since which all partitions of a table have kept a history, and clears that time whenever the
+history ends.
 """
 
 from typing import Final

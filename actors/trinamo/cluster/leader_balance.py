@@ -1,6 +1,8 @@
 """Reorders the replicas in the records of tables, so that spread leaders are even (docs/design/membership.md).
 
 The order is in the catalog, where nodes of every version read it. So two nodes never pass a leadership back and forth.
+
+The order is chosen for a new table, after a split, and when replicas have moved. A deleted table moves no leader.
 """
 
 from collections import Counter

@@ -4,6 +4,10 @@ A running clock is rounded up, and the request waits for that time. A frozen clo
 virtual time while another task is busy. In both cases, the timeline pins the rounded time to the present.
 
 A time that is reported again names the later state. The last 10,000 pins are kept, in memory.
+
+Such times are `LatestRestorableDateTime` in settled mode, and the time of an export or restore of the present. Each
+includes the writes before its request, and excludes those after its response. But if the clock is frozen at a whole
+millisecond, the time is that instant, so it also includes later writes at that instant.
 """
 
 import math

@@ -2,11 +2,18 @@
 
 This module decides which tables are kept, and which spare a new table takes. `trinamo.supervisor.tables.spare_renewal` empties them.
 
-1. A spare has nothing of its old table but the partitions and the schema of their local indexes. It has a new id and no owner.
+1. A spare has a new id, and keeps only the partitions of its old table and the schema of their local indexes.
 2. Its partitions have the next epoch in the catalog. It may be taken only when all of them have reached that epoch, which
    proves that they are empty.
 3. A partition is kept or taken only if it has had a single leader, and has a replica on every node. Otherwise a new table
    could be placed or led differently.
+4. A table is not kept if a partition is too large, was split, is moving, or has served `USES_MAX` tables. Nor is it kept if
+   it is global, is changing its status, or is in use by a backup, a restore or a job. A reset that sets an advanced clock
+   back keeps no table.
+5. A new or restored table takes a spare of its *shape*, in any account and Region. The shape is the number of GSIs and
+   vector indexes, and the LSIs with the table's key schema.
+6. CreateTable commits such a table as ACTIVE, and responds with CREATING as usual. A table with a stream goes through
+   CREATING, because its partitions must open their shards.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence

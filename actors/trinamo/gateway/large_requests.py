@@ -1,4 +1,4 @@
-"""Parses and checks large requests in a worker thread, so that the event loop continues (docs/design/evaluation.md, rule 13).
+"""Parses and checks large requests in a worker thread, so that the event loop continues (docs/design/evaluation.md).
 
 A body of 16 MB takes a second. Meanwhile the event loop runs at least every millisecond. Only one large request is parsed or
 checked at a time, so there is one such thread at most.

@@ -2,6 +2,8 @@
 
 The check is made here for every operation, so that a new one cannot forget it. Where all Regions share their tables, no ARN is of
 another Region. A batch or a transaction also cannot mix the tables of several accounts.
+
+Only a restore may name a source in another Region.
 """
 
 from typing import Final

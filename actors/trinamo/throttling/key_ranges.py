@@ -2,6 +2,9 @@
 
 DynamoDB gives a table as many partitions as its throughput needs, where Trinamo begins with one. So the limit applies to
 *key ranges*: the partitions, cut wherever that many equal ones would begin.
+
+A range remembers its last accesses. If it is hot, `SplitByThrottling` requests a split at the key that divides these
+accesses. Both parts begin with full buckets.
 """
 
 from bisect import bisect_right

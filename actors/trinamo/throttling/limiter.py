@@ -1,7 +1,10 @@
 """The rate limiter: the actor of each node that has the buckets of all tables.
 
-Those of a table count on the node that has the lease of its first partition, and gateways ask that node. Buckets are not replicated:
-on other nodes they fill up, so a change of the leader allows one more burst.
+Gateways ask only one node about each table (docs/design/capacity.md, rule 1). Buckets are not replicated: on other nodes
+they fill up, so a change of the leader allows one more burst.
+
+A request carries its table's version, and a limiter with an older version rejects it. A `trinamo node` keeps buckets even
+without `--throttling`, because other nodes may have the flag.
 """
 
 from collections.abc import Callable, Sequence

@@ -2,7 +2,7 @@
 
 An actor handles messages in `receive`, which is synchronous, so no other task sees a partial change of its state. It
 awaits only its mailbox. Work that takes time runs in another task, which sends the result as a message
-(docs/design/evaluation.md, rule 8).
+(docs/design/evaluation.md, rule 6).
 
 A broken invariant raises an exception in `receive` and ends the actor. `trinamo.actor.supervision` restarts it.
 """

@@ -1,4 +1,8 @@
-"""The failure detector: finds peers that send nothing, or that receive nothing. It is accurate to a tick of the node's timer."""
+"""The failure detector: finds peers that send nothing, or that receive nothing. It is accurate to a tick of the node's timer.
+
+A peer that sends but answers nothing counts as silent too. Its heartbeats would keep its followers hibernating, so its silence wakes them,
+and they elect a leader. The rebalancer does not replace such a node. A peer is used again after its next heartbeat.
+"""
 
 from trinamo.base import NodeId
 

@@ -9,7 +9,7 @@ PartitionId = NewType("PartitionId", int)
 """Number of a partition, which is also the number of its Raft group. Never reused. 1 is the system partition."""
 
 KeyspaceId = NewType("KeyspaceId", int)
-"""Number of a keyspace of one node's store (docs/design/storage.md, rule 2). Never reused on that node."""
+"""Number of a keyspace of one node's store (docs/design/storage.md, rule 4). Never reused on that node."""
 
 Term = NewType("Term", int)
 """A Raft term; 0 before the first election."""

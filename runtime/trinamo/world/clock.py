@@ -1,8 +1,4 @@
-"""The clock contract (docs/design/time.md).
-
-`monotonic` serves Raft, leases, deadlines and back-off; it cannot be changed. `wall` is what users see; they may advance it,
-and it may jump.
-"""
+"""The clock contract for `monotonic` and `wall` (docs/design/time.md, rules 1 and 2)."""
 
 from collections.abc import Awaitable, Callable
 from typing import Protocol

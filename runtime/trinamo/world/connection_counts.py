@@ -1,4 +1,4 @@
-"""Spreads connections over the processes that accept from one socket (docs/design/processes.md, rule 7).
+"""Spreads connections over the processes that accept from one socket (docs/design/processes.md, rule 4).
 
 The kernel wakes all of them, and the first to run would accept a whole burst. So each publishes the number of its open connections
 in shared memory, and leaves a new connection to those that have fewer.

@@ -1,4 +1,4 @@
-"""The free space that is kept on a disk (docs/design/storage.md, rule 12)."""
+"""The free space that is kept on a disk (docs/design/storage.md, rule 7)."""
 
 import os
 import shutil

@@ -1,9 +1,10 @@
-"""The bytes that the nodes on one disk have accepted and still owe to it (docs/design/storage.md, rule 12).
+"""The bytes that the nodes on one disk have accepted and still owe to it (docs/design/storage.md, rule 7).
 
 Free space alone says too little. An accepted write is logged, and written again by a flush, on each of its nodes. A flush may
 lag far behind, and no log is shortened before it ends.
 
 1. A store owes what it has not flushed. A leader owes the entries that members of its group lack, or have not applied.
+   A store of RocksDB also owes the output of one automatic compaction, which may rewrite the whole store, up to 200 MB.
 2. Up to `NODES_ASSUMED` nodes share a disk. Those of other processes are assumed to owe as much as the nodes of this one.
 3. The debts are added up only as often as they could have reached the free space. So a disk with room slows no write.
 """

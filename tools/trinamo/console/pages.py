@@ -4,7 +4,7 @@
     GET /console/<file>      the files that it loads
 
 1. The files are static and contain no data. The pages get all data from the API and from `/_trinamo/`, and have no other
-   rights there than any client (docs/design/clients.md, rule 10).
+   rights there than any client (docs/design/clients.md, rule 5).
 2. The Content-Security-Policy permits only files of this server: no inline code, no other site, no frame around the page.
 """
 

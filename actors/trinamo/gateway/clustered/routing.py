@@ -1,4 +1,4 @@
-"""Finds the partitions of a table, and finds them again if one was split during the request (docs/design/splits.md, rule 4)."""
+"""Finds the partitions of a table, and finds them again if one was split during the request (docs/design/splits.md, rule 3)."""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Awaitable, Callable, Sequence

@@ -3,7 +3,7 @@
 from functools import lru_cache
 from typing import Final
 
-DEFAULT_ACCOUNT: Final = "000000000000"  # docs/design/routing.md, rule 8
+DEFAULT_ACCOUNT: Final = "000000000000"  # the account of every access key that does not name one
 
 _COMMON: Final = "aws", "amazonaws.com"
 _BY_PREFIX: Final = {  # documented: the partition and the domain of Regions whose names begin so

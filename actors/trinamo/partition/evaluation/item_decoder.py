@@ -2,7 +2,7 @@
 
 An item with many small values takes up to 50 ms, and a request may need two: the stored item, and a value of its expression. So
 each of them is decoded in a batch of its own, and the requests of others are served in between. A transaction may write many
-such items. Each of them is evaluated in a batch of its own too.
+such items. Each of them is evaluated in a batch of its own too. Requests that project parts of such items also take turns.
 """
 
 from collections.abc import Callable

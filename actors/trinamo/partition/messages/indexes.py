@@ -72,7 +72,7 @@ class IndexCaughtUp(Message):
 
 @immutable
 class WaitForIndex(WholePartitionRequest[IndexCaughtUp]):
-    """Wait until a global index has applied all changes that are committed now (docs/design/routing.md, rule 10).
+    """Wait until a global index has applied all changes that are committed now (docs/design/routing.md, rule 5).
 
     `index` may also name another Region of a global table (`Replication.synced_name`).
     """

@@ -1,7 +1,7 @@
 """Requests to a partition that is being split, and their answers.
 
 `split` is the name of the split as a consumer of the feed. The partition refuses the request when that split is over
-(docs/design/splits.md, rule 13).
+(docs/design/splits.md, rule 9).
 """
 
 from trinamo.base import frozen

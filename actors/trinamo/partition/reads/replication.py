@@ -20,7 +20,7 @@ from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.partition.state.view import StateView
 
-SIZE_AT_ONCE: Final = 1 << 20  # docs/design/evaluation.md, rule 9
+SIZE_AT_ONCE: Final = 1 << 20  # docs/design/evaluation.md, rule 7
 
 
 def read_stamped(state: StateView, start: bytes, count_max: int, *, all_items: bool = True) -> StampedRows:

@@ -1,4 +1,9 @@
-"""The memory of all logs of a node has one budget (docs/design/storage.md, rule 18).
+"""The memory of all logs of a node has one budget (docs/design/storage.md).
+
+Beyond the budget, the node truncates the logs of hibernating partitions, and then three quarters of the largest others. On
+disk it flushes `data` first. A leader keeps the entries that a responding follower lacks, unless the logs take twice the
+budget. It always keeps the entries after a snapshot that it sends. A node that was down may need more snapshots as a
+result.
 
 A write only adds to an estimate. The logs are counted when the estimate exceeds the budget, so a request does not visit them.
 """

@@ -9,7 +9,6 @@ The time of a change is the hybrid timestamp of its log entry, or the commit tim
 1. The times of an item's versions grow in the order of its changes. Of several changes at one time, the first has the version.
 2. So at a time T an item was as its first version after T says. Without one, it was as it is now.
 3. Versions are removed in the order of their times. The horizon is the latest of those: no earlier state can be read.
-4. Versions stay in the partition that wrote them, also when a split takes over their items.
 """
 
 import struct

@@ -1,12 +1,9 @@
-"""Stored values: the value of a key in the store, with a header about the write (docs/design/storage.md, rule 9).
+"""Stored values: the value of a key in the store, with a header about the write.
 
     format 1 | hybrid timestamp 8 | log index 8 | DynamoDB size 4 | data      (big-endian)
 
 The data of an item are item bytes (`trinamo.model.values.items`). The header is enough to compute pages, capacity and
-versions, so the item need not be decoded.
-
-A hybrid timestamp is the leader's wall clock in microseconds, or one more than the last timestamp if that is greater.
-So timestamps always increase within a group, even if another node becomes the leader.
+versions, so the item need not be decoded. docs/design/time.md defines the timestamp.
 """
 
 import struct

@@ -1,9 +1,6 @@
 """Copies the items of a table into a new global index, while writes continue (docs/design/change-feed.md, rule 7).
 
-Log entries add a record of every existing item to the change feed of its partition. So existing items and new writes
-reach the index in one order. When the index has applied all of these records, it is complete.
-
-Any node may start a backfill again at any time.
+The index is complete when it has applied all backfill records. Any node may start a backfill again at any time.
 """
 
 from typing import Final

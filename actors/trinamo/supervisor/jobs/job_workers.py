@@ -1,4 +1,7 @@
-"""Runs a worker for each job that a table names, and fails a job that keeps crashing its node."""
+"""Runs a worker for each job that a table names, and fails a job that keeps crashing its node.
+
+A node adds its name to the job's stored progress when it first starts the job. So a repeated name proves a restart.
+"""
 
 from collections.abc import Iterable
 from contextlib import nullcontext

@@ -9,6 +9,11 @@ partition.
 `next_change` computes from the catalog what is to be done next. So any node can continue. Only some replicas of a node move at the
 same time, because each move copies a partition. Moves that copy nothing are not counted, and repairs wait only for repairs.
 Spread leaders are made even when no more moves begin.
+
+A repair is a move that replaces a silent replica, or adds a missing one. A move copies nothing if it is canceled, if its
+new node is silent, or if its partition has had no leader for five seconds. No move begins while a majority of the
+partition's replicas are silent. The new partition of an unfinished split moves like any other, so it is repaired, and does
+not keep a node from leaving.
 """
 
 from collections import Counter

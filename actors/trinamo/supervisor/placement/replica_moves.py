@@ -6,8 +6,10 @@
 The host of the leader changes the members of the group (`trinamo.partition.host.membership_changes`). This loop only waits for
 that. So any node can continue after a crash: the catalog has all that is needed.
 
-1. The old node keeps its replica until the catalog no longer names it. So a move that is cancelled loses nothing.
-2. If the move waits for a learner that receives nothing for `STALLED_S`, it removes that learner instead.
+1. A move that is cancelled loses nothing (docs/design/membership.md, rule 4).
+2. If the move waits for a learner that receives nothing for `STALLED_S`, it removes that learner instead. Usually that is
+   the new replica, so the move is cancelled, and its node is avoided for five minutes if another one is available. It may also be
+   an older replica that has lost its log. The new replica then takes that replica's place.
 3. Both are decided for the version of the catalog that the change replaces. So no decision reaches a later move, even if that
    one is between the same nodes.
 """

@@ -1,4 +1,8 @@
-"""Ends the journal of a strong table that has only one replica left, for `TableLifecycle` (docs/design/strong.md)."""
+"""Ends the journal of a strong table that has only one replica left, for `TableLifecycle` (docs/design/strong.md).
+
+Its partitions reject writes and reads, the last replica receives all writes that it lacks, and only then is the journal
+removed.
+"""
 
 import attrs
 

@@ -1,7 +1,9 @@
-"""Ends splits that make no progress, or that would hold up users (docs/design/splits.md, rules 14 and 15).
+"""Ends splits that make no progress, or that would hold up users (docs/design/splits.md, rules 10 and 11).
 
 The old partition decides first, in its log, whether the split is cancelled. Then the catalog follows. So users are protected
 even while the catalog is unavailable.
+
+A user who requested a cancelled split receives an error. New partitions avoid silent nodes, if other nodes are available.
 """
 
 from typing import Final

@@ -1,7 +1,7 @@
 """Decides which partitions are split. This runs on the node that leads the system partition.
 
 The leaders of partitions report those that are large or hot (`split_by_size`, `split_by_heat`). They do so again if no split
-begins, so a report may be lost. A partition whose splits are cancelled gets growing pauses (docs/design/splits.md, rule 14):
+begins, so a report may be lost. A partition whose splits are cancelled gets growing pauses (docs/design/splits.md, rule 10):
 each attempt copies items, and makes the backfill of a new index begin again.
 """
 

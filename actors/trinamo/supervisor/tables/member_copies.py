@@ -1,9 +1,11 @@
-"""What a restore of a snapshot writes into the members of a global table (docs/design/regions.md, rule 15).
+"""What a restore of a snapshot writes into the members of a global table (docs/design/regions.md).
 
 1. Members are copied one after another, and a job may write meanwhile. Only the member that has made a write sends it. So each
    also gets its own writes from the copies of the others.
 2. A snapshot may be from a later time than the restore, since users move the clock. Stamps raise the clocks of partitions, and
    with them the times in streams and in the history. So all stamps are moved back, by the same amount.
+3. A snapshot is taken again if the stable time moves meanwhile.
+4. A member that is restored alone is a plain table, as after a restore on AWS: it may have items whose tombstones are gone.
 """
 
 from collections.abc import Iterator, Sequence

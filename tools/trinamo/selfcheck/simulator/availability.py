@@ -1,7 +1,10 @@
-"""While one node stays away, the other nodes serve each kind of request without errors or delays (docs/design/simulation.md, rule 17).
+"""While one node stays away, the other nodes serve each kind of request without errors or delays (docs/design/simulation.md, rule 3).
 
 Each kind of request has its own new table, because a read would find the leader for a later write.
-A link that is only slow fails no write either (rule 18).
+A link that is only slow fails no write either.
+
+Except in the workload `blackout`, every seed with several nodes ends with this check. After three seconds, each other node
+must serve each kind of request in under a second.
 """
 
 import enum

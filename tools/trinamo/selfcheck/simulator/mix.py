@@ -36,7 +36,7 @@ MANY_PARTITIONS_RATE: Final = 0.1  # of the seeds; each partition costs processo
 MANY_INDEXED_RATE: Final = 0.6  # of the seeds of the workload `index`
 REPLICAS: Final = 3
 ONE_MACHINE_FAULTS: Final = (*[BLACKOUT] * 8, "splits", "stalled index")
-"""None of them makes a replica lag, after which a power failure may tear the database (docs/design/raft.md, rule 22)."""
+"""None of them makes a replica lag, after which a power failure may tear the database (docs/design/raft.md, rule 9)."""
 LATE_WRITE_FAULTS: Final = (
     *(*HELD_FRAMES, "held link", "held link", "broken link", "broken link"),
     *("slow link", "bridge", "partition one way", "network faults", "splits", "heal", "heal"),

@@ -88,7 +88,7 @@ FINISH_S: Final = 60.0
 HANG_S: Final = 600.0
 """Virtual seconds after the faults until a run counts as hanging: more than the limits of all its phases together."""
 POLL_S: Final = 0.1
-WHOLE_S: Final = 60.0  # of chaos: a whole seed (docs/design/simulation.md, rule 9)
+WHOLE_S: Final = 60.0  # of chaos: a whole seed (docs/design/simulation.md, rule 5)
 OPERATIONS_MAX: Final = 2_000
 REPLACE_AFTER_S: Final = 2.0  # in the seeds with nodes that stay dead
 WAVES_RATE: Final = 1 / 3
@@ -111,7 +111,7 @@ LOSS_REPORTS: Final = ("acknowledged writes are lost", "lost what it acknowledge
 
 @attrs.frozen
 class RunSettings:
-    """The size of a run. A whole seed has 60 virtual seconds and up to 2,000 operations (docs/design/simulation.md, rule 9)."""
+    """The size of a run. A whole seed has 60 virtual seconds and up to 2,000 operations (docs/design/simulation.md, rule 5)."""
 
     seed: int
     nodes: int | None = None

@@ -1,4 +1,4 @@
-"""How a control request reaches the majority of the nodes (docs/design/routing.md, rule 17).
+"""How a control request reaches the majority of the nodes (docs/design/routing.md, rule 9).
 
 1. A step begins on a node that has just read the catalog from its leader. A leader that has just lost its majority still answers
    reads under its lease, and would commit a step's entry after the caller was told of a failure. So a step that writes first

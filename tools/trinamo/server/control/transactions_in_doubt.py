@@ -1,6 +1,6 @@
 """The transactions in doubt, as `GET /_trinamo/transactions` shows them.
 
-A transaction is in doubt while items are locked for it (docs/design/transactions.md, rule 3). That usually takes some
+A transaction is in doubt while items are locked for it (docs/design/transactions.md, rule 2). That usually takes some
 milliseconds. If it takes seconds, the coordinator has failed, or partitions cannot be reached.
 """
 

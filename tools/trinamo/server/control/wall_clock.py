@@ -1,4 +1,4 @@
-"""The wall clock of a cluster, which users can advance (docs/design/time.md, rule 5)."""
+"""The wall clock of a cluster, which users can advance (docs/design/time.md, rule 3)."""
 
 import re
 from collections.abc import Iterator

@@ -1,7 +1,7 @@
 """The deployments with all nodes in one process.
 
 The nodes follow the catalog, also if the request that changed it has ended with an earlier server
-(docs/design/membership.md, rules 18 to 20).
+(docs/design/membership.md, rule 3).
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,7 @@
 """Requests of the API that another process performs, because the node of this one cannot.
 
 That is so while the node is crashed or has no contact to a quorum. Injected faults of requests count what they affect, so
-one process performs all requests while there are any: that of the first node that can (docs/design/processes.md, rule 8).
+one process performs all requests while there are any: that of the first node that can (docs/design/processes.md, rule 5).
 """
 
 from typing import Any

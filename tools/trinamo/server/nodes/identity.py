@@ -1,4 +1,4 @@
-"""The name of a cluster, by which a start knows a store of another cluster (docs/design/storage.md, rule 19).
+"""The name of a cluster, by which a start knows a store of another cluster (docs/design/storage.md).
 
 Partitions have the same numbers in all clusters. So a foreign replica could win an election, and replace the good copies.
 

@@ -68,7 +68,7 @@ async def recover(
 
 
 async def report_lost_replicas(cluster: LiveCluster) -> None:
-    """Warn if lost replicas still wait for their groups. They wait forever if most voters are lost (Raft rule 18)."""
+    """Warn if lost replicas still wait for their groups. They wait forever if most voters are lost (docs/design/raft.md, rule 6)."""
     await cluster.clock.sleep_until(cluster.clock.monotonic() + REJOINED_S)
     for node in cluster.nodes:
         if waiting := [each for each in node.host.assigned if _waits_to_rejoin(node, each)]:

@@ -1,4 +1,4 @@
-"""Pauses in long work, so that other requests are served meanwhile (docs/design/evaluation.md, rule 9)."""
+"""Pauses in long work, so that other requests are served meanwhile (docs/design/evaluation.md, rule 7)."""
 
 from typing import Final
 

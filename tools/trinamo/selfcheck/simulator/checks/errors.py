@@ -1,4 +1,16 @@
-"""The errors that a cluster may return or log (docs/design/simulation.md, "Allowed errors")."""
+"""The errors that a cluster may return or log.
+
+A read or write of items fails the seed with any error but these. The workloads judge the errors of other operations.
+
+* A 500 or 503, from the end of the setup until the replicas are equal again, and for five seconds after the faults.
+* A failed condition, a duplicate item, or a cancelled or running transaction, if the request is of a kind that can have it.
+* Throttling that names the writes of a GSI.
+* A missing table or GSI, in realistic mode or if the workload creates or removes tables.
+* A code that the workload lists in `expected_errors`.
+
+A logged error fails the seed too. The exceptions are storage errors of a node whose disk has failed, and reports of lost
+entries after one node's power failure.
+"""
 
 import re
 from collections.abc import Collection, Mapping

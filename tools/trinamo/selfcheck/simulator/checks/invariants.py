@@ -14,7 +14,7 @@ request and draws no random number, so a run is the same with and without it.
 9. Entries that a new leader replaced are gone from the disk too.
 10. At the end, the state of each replica is the result of applying the committed log to an empty state.
 11. When a move is complete, a group keeps the replicas that the catalog names, and gives no other one a vote. Nodes delete
-    the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
+    the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 7).
 12. A log is truncated only up to an entry whose effects survive every crash.
 13. A leader evaluates clients' writes in their order of arrival (`write_order.py`).
 14. A replica that counts as current for reads has the entries that were committed well before its start.

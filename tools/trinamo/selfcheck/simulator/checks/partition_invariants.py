@@ -5,7 +5,7 @@
 3. The ledger keeps a committed transaction until no partition has a lock of it (docs/design/transactions.md).
 4. A group with locks does not hibernate: nobody would finish an abandoned transaction.
 5. A snapshot ends after all transactions that had locks in its tables when it began. Otherwise it may have half of one.
-6. No backfill record is removed before all required consumers have read it (docs/design/change-feed.md, rule 15).
+6. No backfill record is removed before all required consumers have read it (docs/design/change-feed.md, rule 8).
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Checks that a leader evaluates clients' writes in their order of arrival (docs/design/evaluation.md, rule 16).
+"""Checks that a leader evaluates clients' writes in their order of arrival (docs/design/evaluation.md, rule 4).
 
 Histories do not show a starved write: work takes no virtual time, so that write never times out.
 """

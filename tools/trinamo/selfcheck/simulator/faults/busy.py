@@ -1,4 +1,8 @@
-"""Busy machines: short stalls follow each other, so that the events of a node arrive together (`sim/world/processor.py`)."""
+"""Busy machines: short stalls follow each other, so that the events of a node arrive together (`sim/world/processor.py`).
+
+Without stalls, a request and the end of a sync would never share a batch. Users' clusters with a seed, and `simulate`,
+never stall.
+"""
 
 import random
 from collections.abc import Callable, Sequence

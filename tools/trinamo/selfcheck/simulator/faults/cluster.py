@@ -5,6 +5,8 @@
    whose client has given up takes effect soon, or never.
 3. Nodes stay dead only as long as every partition in force has a majority without them, and enough nodes are left for all
    replicas. The cluster must then replace them, and end all its splits and moves.
+4. The new partition of a split may lose its majority before it is in force, and the split must still end. Dead nodes must
+   be replaced within a minute.
 """
 
 import enum

@@ -1,7 +1,7 @@
 """The writes workload: every item ends with its last acknowledged value, although the network holds frames for seconds.
 
 A client writes a new item twice. As an SDK does, it repeats each write until that is acknowledged, and it does not time out.
-So a first value that returns is a write that arrived after its 500 (docs/design/routing.md, rule 21).
+So a first value that returns is a write that arrived after its 500 (docs/design/routing.md, rule 12).
 """
 
 import math
