@@ -40,6 +40,27 @@ def add(log: RequestLog, request: bytes = b"{}", outcome: bytes | ApiError | Non
     log.add(0.0, Subject("any", "PutItem", "orders"), request, outcome)
 
 
+@pytest.mark.parametrize(
+    ("operation", "answer", "notes"),
+    [
+        ("BatchWriteItem", {"UnprocessedItems": {"a": [{}, {}], "b": [{}]}}, ["3 unprocessed items"]),
+        ("BatchWriteItem", {"UnprocessedItems": {}}, None),
+        ("BatchGetItem", {"Responses": {}, "UnprocessedKeys": {"a": {"Keys": [{}]}}}, ["1 unprocessed key"]),
+        ("BatchGetItem", {"Responses": {"a": [{"UnprocessedKeys": {"M": {}}}]}}, None),
+        (
+            "BatchExecuteStatement",
+            {"Responses": [{}, {"Error": {"Code": "ThrottlingError"}}]},
+            ["1 failed statement: ThrottlingError"],
+        ),
+        ("BatchExecuteStatement", {"Responses": [{"Item": {"Error": {"S": "a"}}}]}, None),
+    ],
+)
+def test_a_batch_that_succeeds_in_part_says_so(operation, answer, notes) -> None:
+    log = RequestLog(SetClock())
+    log.add(0.0, Subject("any", operation, "a"), b"{}", json.dumps(answer, separators=(",", ":")).encode())
+    assert log.show()["requests"][0].get("notes") == notes
+
+
 def test_a_request_is_shown_with_its_duration_and_its_error() -> None:
     clock = SetClock()
     log = RequestLog(clock)

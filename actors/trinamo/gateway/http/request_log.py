@@ -18,6 +18,7 @@ from trinamo.access.accesses import Access, ApiCall, accesses
 from trinamo.access.key_texts import index_text, key_text
 from trinamo.access.operations import Trait, row_of
 from trinamo.gateway.http.durations import Durations
+from trinamo.gateway.http.partial_batches import BATCHES, notes_on_batch
 from trinamo.gateway.http.protocol import TARGETS, ApiRequest, Handle, Receipt, ReplyDropped
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
@@ -142,6 +143,8 @@ class RequestLog:
         """Record a request that began at `started` and has ended now."""
         ended = self.clock.monotonic()
         failure = None if isinstance(outcome, bytes) else _describe(outcome)
+        if subject.operation in BATCHES and isinstance(outcome, bytes):
+            notes += notes_on_batch(subject.operation, outcome)
         small = request if len(request) <= SMALL_REQUEST_MAX else b""
         caller_header = caller_header and caller_header[:_CALLER_SIZE_MAX]
         self._entries.append(
