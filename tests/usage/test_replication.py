@@ -83,6 +83,25 @@ async def test_the_latency_is_a_metric_of_the_source_by_receiving_region(autojum
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("frozen_wall_clock")
+async def test_no_change_of_the_clock_counts_as_latency(autojump_clock):
+    async with global_table(EU) as table:
+        clock = table.cluster._cluster.wall_clock
+        table.faults.replication_lag(to=EU, lag_ms=3_000)
+        await table.put(US, "a", "1")
+        await clock.advance(3600)
+        await table.put(US, "b", "1")
+        await clock.advance(86_400)
+        await clock.set_back()
+        await trio.sleep(5)
+        await table.put(US, "c", "1")
+        await trio.sleep(5)
+        [link] = [each for each in (await table.shown())["links"] if each["from"] == US]
+        assert link["latency_ms_sum"] == pytest.approx(9_000, abs=1_000)
+        assert table.cluster.usage().report["totals"]["replication_seconds"] == pytest.approx(9, abs=1)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("limited", ["Table", "Index"])
 async def test_replication_takes_the_capacity_of_a_replica_and_is_not_throttled_itself(
     limited, autojump_clock

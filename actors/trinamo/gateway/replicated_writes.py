@@ -27,6 +27,7 @@ from trinamo.usage.charges import (
     Resource,
 )
 from trinamo.usage.meter import Meter
+from trinamo.world import Timeline
 
 if TYPE_CHECKING:
     from trinamo.throttling.limiter import RateLimiter
@@ -41,16 +42,16 @@ async def charge_replicated(
     target: TableRecord,
     request: Replicate,
     answer: Replicated,
-    now: float,
+    timeline: Timeline,
 ) -> None:
-    """Charge for the rows of a request that the `target` has applied by the wall time `now`."""
+    """Charge for the rows of a request that the `target` has just applied."""
     if source.is_journal:
         answer = _without_own_writes(request, answer, target.region)
     rows = [request.rows[at] for at, _ in answer.applied]
     if not rows:
         return
     if not source.is_journal:
-        delays = sum(max(0.0, now - made_at(stamp) / 1e6) for *_, stamp in rows)
+        delays = sum(timeline.elapsed(made_at(stamp)) for *_, stamp in rows) / 1e6
         for measure, amount in (REPLICATED_ITEMS, len(rows)), (REPLICATION_SECONDS, delays):
             meter.add(Charge(Resource(source.address), measure, amount, detail=target.region), OPERATION)
     table = table_of(target)
