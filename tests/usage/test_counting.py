@@ -209,6 +209,61 @@ async def test_throttles_count_by_item_and_a_batch_is_a_throttled_request_only_a
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("operation", "given", "expected"),
+    [
+        ("PutItem", put("a"), [("a", 1)]),
+        ("GetItem", get("a"), [("a", 1)]),
+        ("DeleteItem", get("a"), [("a", 1)]),
+        ("Query", {"TableName": "orders", **OF_A}, [("a", 1)]),
+        ("Query", {"TableName": "orders", "IndexName": "by-state", **NEW}, [("new", 1)]),
+        ("ExecuteStatement", {"Statement": "DELETE FROM orders WHERE pk = 'a' AND sk = '1'"}, [("a", 1)]),
+        ("BatchGetItem", {"RequestItems": {"orders": {"Keys": [KEY, item(pk="a", sk="2")]}}}, [("a", 2)]),
+        ("TransactWriteItems", {"TransactItems": [{"Put": put("a")}]}, [("a", 1)]),
+        ("Scan", {"TableName": "plain"}, []),
+        ("Query", {"TableName": "plain", "KeyConditionExpression": "pk = = :a"}, []),
+        *(
+            ("GetItem", {"TableName": "plain", "Key": key}, [])
+            for key in ({}, 5, {"pk": 5}, {"pk": {"N": "5"}}, {"pk": {"S": 5}}, {"pk": {"S": "a" * 5000}})
+        ),
+    ],
+)
+async def test_an_injected_throttle_counts_for_its_key(autojump_clock, operation, given, expected):
+    async with running() as cluster:
+        for table in PLAIN, ORDERS:
+            await cluster.ask("CreateTable", table)
+        cluster.faults.throttle()
+        assert (await send(cluster, operation, given)).status == 400
+        report = cluster.usage.report_here()
+        keys = [(*each["key"].values(), each["throttles"]) for each in report["hot_keys"]]
+        assert keys == [({"S": key}, throttles) for key, throttles in expected]
+        throttles = report["totals"]["read_throttles"] + report["totals"]["write_throttles"]
+        assert throttles == (expected[0][1] if expected else 1)
+
+
+@pytest.mark.slow
+@BOTH_PATHS
+async def test_the_time_by_which_the_clock_is_set_back_leaves_the_usage(autojump_clock, fast):
+    async with running() as cluster:
+        await cluster.ask("CreateTable", PLAIN)
+        began = cluster.wall_clock.now()
+        await send(cluster, "PutItem", put("a"), fast=fast)
+        for seconds in 3600, 86_400:
+            await cluster.wall_clock.advance(seconds)
+            await send(cluster, "PutItem", put("a"), fast=fast)
+        assert cluster.usage.report_here()["seconds"] > 90_000
+        await cluster.wall_clock.set_back()
+        report = cluster.usage.report(await cluster.usage.snapshot(), series=True)
+        [table] = report["tables"]
+        assert table["seconds"] <= report["now"] - began + 2
+        assert table["idle_seconds"] == 0
+        series = table["series"]
+        for points in series["seconds"], series["minutes"], series["partitions"][0]["seconds"]:
+            assert sum(point[2] for point in points) == 3
+            assert all(began - 60 <= point[0] <= report["now"] for point in points)
+
+
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_minutes_follow_the_clock_of_the_cluster_and_a_reset_clears_them(autojump_clock, fast):
     async with running() as cluster:

@@ -43,6 +43,13 @@ class Timeline:
         self._times = {time: _without(sums, selects) for time, sums in self._times.items()}
         self._size = sum(map(len, self._times.values()))
 
+    def move(self, new_time: Callable[[int], int]) -> None:
+        """Give all sums another time."""
+        times, self._times, self._size = self._times, {}, 0
+        for time in sorted(times, key=new_time):
+            for key, amount in times[time].items():
+                self.add(new_time(time), key, amount)
+
     def since(self, first: float, selects: Selects) -> Sums:
         """Return the sums from a time on, with the time before the column."""
         return {
@@ -87,6 +94,15 @@ class Tally:
         for each in (self.minutes, self.seconds, self.heat, self.keys):
             each.remove(selects)
         self._spans = {key: span for key, span in self._spans.items() if not selects(Resource(key[0]))}
+
+    def move(self, new_second: Callable[[int], int]) -> None:
+        """Give the load other times. A minute goes with its last second."""
+        self.minutes.move(lambda minute: new_second(minute * 60 + 59) // 60)
+        self.seconds.move(new_second)
+        self.heat.move(new_second)
+        self._spans = {
+            key: (min(map(new_second, span)), max(map(new_second, span))) for key, span in self._spans.items()
+        }
 
     def snapshot(self, parts: Collection[str], selects: Selects, since: float) -> Snapshot:
         """Return some parts, for some resources. `since` limits those that are kept by time."""

@@ -47,6 +47,10 @@ class CapacityHistory:
     def settings(self, record: TableRecord, now: float) -> Iterator[tuple[Resource, BillingSettings]]:
         """Yield the settings of a table and of its global indexes."""
         capacities = self._note(record, now)
+        for changes in capacities.values():
+            if changes[-1].since > now:  # the clock was set back
+                for position, change in enumerate(list(changes)):
+                    changes[position] = change._replace(since=min(change.since, now))
         for index, _, limit in _throughputs(record):
             owner = record.index(index) if index else record
             if owner is not None and index in capacities:

@@ -37,7 +37,7 @@ class ClusterUsage:
         prices: Prices = PRICES,
         sandboxes: Container[str] = (),
     ) -> None:
-        self.meter = Meter(self._now, self.partitions, sandboxes)
+        self.meter = Meter(self._now, self.partitions, sandboxes, self._offset)
         self.prices = prices
         self.functions: dict[str, Function] = {
             "usage": self._snapshot_here,
@@ -63,6 +63,11 @@ class ClusterUsage:
             return self._node.world.clock.wall()
         self._node = next(iter(self._cluster.nodes), None)
         return self._wall_clock.now()
+
+    def _offset(self) -> float | None:
+        """Return how far `_now` is ahead of real time, or None if no node of this process knows."""
+        node = next(iter(self._cluster.nodes), None)
+        return None if node is None or node.view.counters is None else node.view.clock_offset_s
 
     async def snapshot(self, parts: Collection[str] = PARTS, **selection: Any) -> Snapshot:
         """Return the sums of all processes. The arguments are those of `Meter.snapshot`."""

@@ -131,7 +131,8 @@ class RequestRouter:
             return
         table = charges[0].resource.table if charges else self._named_table(request)
         if error is not None and not charges:
-            charges = throttled_parts(request.operation, table, request.accesses, error)
+            throttles = throttled_parts(request.operation, table, request.accesses, error)
+            charges = [self._with_keys(each, request) for each in throttles]
         self._meter.count(self._meter.now(), request.operation, table, charges, error)
         if error is None and "TableName" in request.parameters:
             record = self._record(table)
@@ -139,6 +140,15 @@ class RequestRouter:
             named = named_table(request.accesses, request.account, request.region)
             record = self._record(named) if named.account == request.account else None
         request.add_receipt(consumed_units(charges), None if record is None else record.spec.keys)
+
+    def _with_keys(self, throttle: Charge, request: ApiRequest) -> Charge:
+        """Add the keys to the charge of a request that a fault has throttled before its operation could read them."""
+        from trinamo.gateway.throttled_keys import with_keys
+
+        table = throttle.resource.table
+        parts = [part for part in request.accesses if part.table == table]
+        record = self._record(table)
+        return throttle if record is None or not parts else with_keys(throttle, parts, record.spec)
 
     def _named_table(self, request: ApiRequest) -> TableAddress:
         """Return the table that a request names, without a name if there is no such table."""
