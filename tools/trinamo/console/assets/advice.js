@@ -5,6 +5,7 @@ import { view } from "./api.js";
 import { bugsOfRun } from "./bugs.js";
 import { confirm } from "./dialogs.js";
 import { write } from "./gate.js";
+import { DEFAULT_ACCOUNT, SANDBOX_PREFIX } from "./namespace.js";
 import { attempt } from "./notices.js";
 import { raceTimelines } from "./race.js";
 import { linkToRequests } from "./requests.js";
@@ -58,14 +59,14 @@ export function advicePage() {
   return element;
 }
 
-function finding({ kind, title, table, times, line, test, evidence, cost, fix, steps = [], ...more }) {
+function finding({ kind, title, table, account, region, times, line, test, evidence, cost, fix, steps = [], ...more }) {
   const row = (name, text) => text && [h("dt", name), h("dd", text)];
   return h(
     "section.finding",
     h("h3", title, " ", h("span.tag", kind)),
     h(
       "dl.pairs",
-      row("Table", table),
+      row("Table", table && `${table} in ${whereText(account, region)}`),
       row("Code", line && h("code", line)),
       row("Test", test),
       row("Evidence", evidence),
@@ -77,6 +78,10 @@ function finding({ kind, title, table, times, line, test, evidence, cost, fix, s
     steps.length > 0 && raceTimelines(steps),
   );
 }
+
+// A sandbox's findings are shown only in that sandbox, and the header names it.
+const whereText = (account, region) =>
+  account === DEFAULT_ACCOUNT || account.startsWith(SANDBOX_PREFIX) ? region : `account ${account}, ${region}`;
 
 function requestLink(which, requests = [], times = 1) {
   if (!requests.length) return null;

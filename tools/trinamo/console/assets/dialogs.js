@@ -106,6 +106,7 @@ export function openForm(title, { target, fields, verb, save, extra = () => [], 
         await finishClosing(problem.closest("dialog"));
         problem.textContent = error.message;
         problem.hidden = false;
+        for (const each of [button, problem]) each.scrollIntoView({ block: "nearest" });
         if (!problem.isConnected) notice(`${title}: ${verb} did not finish. ${error.message}`, "error", hasEdits() ? reopen : undefined);
       }
       isSaving = button.disabled = false;

@@ -40,6 +40,7 @@ const LANGUAGES = [
 ];
 
 const forms = new Map(); // the id of a table -> its form, which stays while other pages are shown
+const drafts = new Map(); // likewise, the statement that was last typed
 let filterCount = 0;
 
 const IN_URL = {
@@ -92,7 +93,7 @@ export class FindForm {
       notice(`The table has no index ${last.index}, so all items are shown.`, "error");
     forms.set(table.TableId, this.form);
     this.language = parameters.has("partiql") ? "partiql" : "form";
-    this.statement = parameters.get("partiql") ?? `SELECT * FROM "${table.TableName}"`;
+    this.statement = parameters.get("partiql") ?? drafts.get(table.TableId) ?? `SELECT * FROM "${table.TableName}"`;
     const onsubmit = (event) => {
       event.preventDefault();
       find(event);
@@ -154,7 +155,10 @@ export class FindForm {
     const onkeydown = (event) => {
       if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.find(event);
     };
-    const oninput = (event) => (this.statement = event.target.value);
+    const oninput = (event) => {
+      this.statement = event.target.value;
+      drafts.set(this.table.TableId, this.statement);
+    };
     const hints = { key: "statement", rows: 3, spellcheck: "false", "aria-label": "PartiQL statement" };
     return [
       h("textarea.statement", { ...hints, value: this.statement, oninput, onkeydown }),

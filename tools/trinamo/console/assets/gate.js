@@ -14,6 +14,7 @@
 //     table, statement or backup    what an operation names
 //     keys        the keys of the items that may be written, or ALL_ITEMS
 
+import { tableAddress } from "./namespace.js";
 import { notice } from "./notices.js";
 import { noteWrite } from "./source.js";
 import { sendControl, sendOperation } from "./transport.js";
@@ -92,7 +93,8 @@ class Writer {
 
   #perform(operation, parameters) {
     const { place, table } = this.#target;
-    return sendOperation(place, operation, parameters).finally(() => /Item|Statement/.test(operation) && noteWrite(table));
+    const note = () => /Item|Statement/.test(operation) && noteWrite(tableAddress(place, table));
+    return sendOperation(place, operation, parameters).finally(note);
   }
 
   // control("POST faults", { verb: "crash", node: "n1" })

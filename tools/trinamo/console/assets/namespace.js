@@ -48,6 +48,13 @@ export function placeText(place) {
 export const tableBehind = (name, place) =>
   known.aliased?.find(({ account, alias }) => account === shownAccount(place) && alias.region === place.region && alias.name === name);
 
+// Returns a text that is the same wherever a name means the same table. Without a name, it stands for all tables of the place.
+export function tableAddress(place, name) {
+  const isShared = known.upstream || known.region;
+  const real = tableBehind(name, place) ?? { region: place.region, name };
+  return JSON.stringify(isShared ? [sandboxOf(place), real.name] : [shownAccount(place), real.region, real.name]);
+}
+
 export const shownAccount = (place = session) => place.sandbox?.id ?? ownAccount(place);
 
 // Returns the id of a place's sandbox, or undefined.

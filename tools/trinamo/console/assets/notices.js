@@ -7,7 +7,7 @@ const NOTICES_MAX = 6; // beside those of work in progress
 const INTERRUPTED = "trinamo-interrupted";
 const notices = document.getElementById("notices");
 
-// An "error" or a "caution" stays until it is dismissed. `action` is [label, function].
+// An "error" or a "caution" stays until it is dismissed. `action` is [label, function]. Returns the element.
 export function notice(text, kind = "info", action = undefined) {
   const [label, act] = action ?? [];
   const onclick = () => {
@@ -24,6 +24,7 @@ export function notice(text, kind = "info", action = undefined) {
   notices.append(note);
   for (const old of [...notices.querySelectorAll(".notice:not(.work)")].slice(0, -NOTICES_MAX)) old.remove();
   if (kind === "info") setTimeout(() => note.remove(), NOTICE_MS);
+  return note;
 }
 
 // Performs an action that a click has started, and shows its error.

@@ -2,6 +2,7 @@
 
 import { count, h, held, poll, render, table } from "./dom.js";
 import { view } from "./api.js";
+import { timeText } from "./backups.js";
 import { commandLine } from "./code.js";
 import { openForm } from "./dialogs.js";
 import { INJECT, faultTable } from "./faults.js";
@@ -177,7 +178,7 @@ function lostWrite({ key, lost, won }) {
   const write = ({ region, time, item }) =>
     h(
       "td",
-      h("div.faint", `${region}, ${new Date(time * 1000).toLocaleTimeString("en-GB")}`),
+      h("div.faint", `${region}, ${timeText(time)}`),
       item ? h("code", text(item)) : item === null ? "a delete" : "an item that is too large to show",
     );
   return h("tr", h("td.key", text(key)), write(lost), won ? write(won) : h("td.faint", "nothing: its replica was deleted"));

@@ -20,7 +20,8 @@ const UNITS = "Consumed capacity units, including those of indexes";
 const NOT_KEPT =
   "Bodies are kept only while the console is open. Send the request again to see the request and its response.";
 const RESTARTED = "The server has restarted since this request, so its bodies are gone.";
-const THROTTLES = ["ProvisionedThroughputExceededException", "RequestLimitExceeded"]; // the filter's "throttling" finds them too
+// The filter's "throttling" also finds these responses.
+const THROTTLED = /ThroughputExceeded|RequestLimitExceeded|Rate exceeded|\d unprocessed (item|key)/;
 const sorted = (id, value) => ({ sort: { id, value }, cell: (row) => value(row) ?? "" });
 const COLUMNS = [
   { title: "Time", width: 120, ...sorted("time", (row) => row.at), cell: (row) => time(row.at) },
@@ -124,7 +125,7 @@ class RequestsPage {
     const rows = this.paused ?? this.rows;
     const words = this.filter.toLowerCase().split(/\s+/);
     const found = rows.filter((row) => {
-      const kind = THROTTLES.includes(row.error) || row.message?.startsWith("Rate exceeded") ? "throttling" : "";
+      const kind = THROTTLED.test(outcome(row)) ? "throttling" : "";
       const text = [row.operation, row.region, row.table, row.index, row.key, outcome(row), kind, row.test, row.lines].join(" ").toLowerCase();
       return (row.error || !this.onlyErrors) && words.every((word) => text.includes(word));
     });

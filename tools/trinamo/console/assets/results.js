@@ -11,6 +11,7 @@ export class Results {
   selected = new Set();
   token = undefined; // where the next page begins
   pages = 0;
+  pagesAsked = 0; // `pages` at the last click on Load more
   ms = 0; // like `units` and `scanned`, a sum of all pages
   units = 0;
   scanned = 0;
@@ -40,8 +41,22 @@ export class Results {
     this.isComplete = this.token === undefined;
   }
 
+  // Reads as far as `earlier` results have.
+  async readAgain(earlier) {
+    this.pagesAsked = earlier.pagesAsked;
+    do await this.readPage();
+    while (!this.isComplete && this.pages < earlier.pages);
+    this.#keepRowsOf(earlier);
+  }
+
+  // Whether a change of an item's other attributes can move or remove its row.
+  get dependsOnAttributes() {
+    const { IndexName, FilterExpression, Statement } = this.request.parameters;
+    return Boolean(IndexName || FilterExpression || Statement);
+  }
+
   // The rows that `earlier` results have too stay the same objects, so they stay selected, unfolded and in view.
-  keepRowsOf(earlier) {
+  #keepRowsOf(earlier) {
     const known = new Map(earlier.rows.map((row) => [JSON.stringify(row), row]));
     this.rows = this.rows.map((row) => {
       const text = JSON.stringify(row);

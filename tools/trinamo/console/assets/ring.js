@@ -29,6 +29,7 @@ export const latestEntry = (partition) => Math.max(0, ...partition.replicas.map(
 // `before` has the latest entry of each partition when the ring was last drawn, to show which ones were written to.
 export function ring(nodes, partitions, title, before) {
   const width = Math.min(26, 110 / nodes.length);
+  const hole = OUTER - (nodes.length - 0.5) * (width + SPACE) - SPACE; // the radius that is free for the title
   return h(
     "svg.ring",
     { viewBox: "0 0 400 400", role: "img", "aria-label": `Replicas of ${title}` },
@@ -36,7 +37,7 @@ export function ring(nodes, partitions, title, before) {
       const circle = { node, width, radius: OUTER - index * (width + SPACE), color: colorOf(nodes, node.id) };
       return drawNode(circle, partitions, before);
     }),
-    h("text.ring-title", { x: CENTER, y: CENTER - 4 }, title),
+    h("foreignObject", { x: CENTER - hole, y: CENTER - 22, width: 2 * hole, height: 24 }, h("div.ring-title", { title }, title)),
     h("text.ring-text", { x: CENTER, y: CENTER + 15 }, count(partitions.length, "partition")),
   );
 }

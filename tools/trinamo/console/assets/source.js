@@ -1,7 +1,7 @@
 // A page that reads bit by bit keeps a position: an iterator, a number, a time, or rows. That position holds only in the *source*
 // that it came from. So each such page names its source before it reads, and begins again when that is another one.
 
-const writes = new Map(); // the name of a table, or undefined for statements -> how many writes this tab has sent
+const writes = new Map(); // `tableAddress` -> how many writes this tab has sent
 let status = {};
 
 // Takes an answer of GET /_trinamo/cluster.
@@ -14,8 +14,8 @@ export function sourceOf({ TableId, CreationDateTime }) {
 }
 
 // A write may end long after the page that began it was left.
-export const noteWrite = (name) => writes.set(name, (writes.get(name) ?? 0) + 1);
-export const writesTo = (name) => [writes.get(name), writes.get(undefined)].join();
+export const noteWrite = (address) => writes.set(address, writesTo(address) + 1);
+export const writesTo = (address) => writes.get(address) ?? 0;
 
 export const lastSetBack = () => status.clock_set_back;
 

@@ -2,7 +2,9 @@
 
 import { count, h, held, poll, redirector, render, table } from "./dom.js";
 import { call, listTables, view } from "./api.js";
+import { timeText } from "./backups.js";
 import { Descriptions } from "./descriptions.js";
+import { contrasted } from "./differences.js";
 import { Grid } from "./grid.js";
 import { readNamespace } from "./namespace.js";
 import { turnOnStream } from "./new_stream.js";
@@ -18,9 +20,9 @@ const KINDS = { INSERT: "created", MODIFY: "changed", REMOVE: "deleted" };
 const COLUMNS = [
   {
     title: "Time",
-    width: 84,
+    width: 168,
     sort: { id: "time", value: (row) => row.dynamodb.ApproximateCreationDateTime },
-    cell: (row) => new Date(row.dynamodb.ApproximateCreationDateTime * 1000).toLocaleTimeString("en-GB"),
+    cell: (row) => timeText(row.dynamodb.ApproximateCreationDateTime),
   },
   { title: "Event", width: 92, sort: { id: "event", value: (row) => row.eventName }, cell: kind },
   {
@@ -174,11 +176,11 @@ function distinct(value, other) {
 function sideBySide({ OldImage: old, NewImage: fresh, Keys: keys }) {
   if (!old && !fresh) return tree({ M: keys });
   const names = new Set([...Object.keys(old ?? {}), ...Object.keys(fresh ?? {})]);
-  const cell = (name, value) => h("td", value && tree(value, false, name));
+  const cell = (name, value, other) => h("td", value && contrasted(name, value, other));
   const rows = [...names].map((name) => {
     const [before, after] = [attributeOf(old, name), attributeOf(fresh, name)];
     const isChanged = old && fresh && !same(before, after);
-    return h("tr", { class: isChanged ? "changed" : "" }, h("th", name), cell(name, before), cell(name, after));
+    return h("tr", { class: isChanged ? "changed" : "" }, h("th", name), cell(name, before, after), cell(name, after, before));
   });
   return table("table.images", ["", old ? "Before" : "", fresh ? "After" : ""], rows);
 }

@@ -85,10 +85,10 @@ export function tree(value, isOpen = true, name = "") {
       ),
     );
   }
-  if (type === "SS" || type === "NS")
+  if (["SS", "NS", "BS"].includes(type))
     return h(
       "span.value",
-      content.map((each) => h("span.member", each)),
+      content.map((each) => h("span.member", type === "BS" ? tree({ B: each }) : each)),
     );
   if (type === "S") return h("span.value.S", content === "" ? h("span.faint", "(empty string)") : content);
   if (type === "B") return h("span.value", `${binary(content)} `, h("code", content.slice(0, 400)));
