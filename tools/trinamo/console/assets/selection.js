@@ -115,7 +115,7 @@ function showDifferences({ place, table }, changed, text, textOf) {
       h("p", `${count(changed.length, "selected item has", "selected items have")} ${text}`),
       changed.slice(0, NAMED_MAX).map(change),
       others(changed),
-      h("footer", h("button", { type: "button", autofocus: true, onclick: close }, "Close")),
+      h("footer", h("button", { type: "button", onclick: close }, "Close")),
     );
   open("Nothing was deleted", build, { target: { place, table } });
 }

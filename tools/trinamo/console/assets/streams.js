@@ -20,7 +20,7 @@ const KINDS = { INSERT: "created", MODIFY: "changed", REMOVE: "deleted" };
 const COLUMNS = [
   {
     title: "Time",
-    width: 168,
+    width: 180,
     sort: { id: "time", value: (row) => row.dynamodb.ApproximateCreationDateTime },
     cell: (row) => timeText(row.dynamodb.ApproximateCreationDateTime),
   },
