@@ -108,7 +108,6 @@ def test_columns_without_a_type_are_strings() -> None:
         (b"a,a\n", "", "f:1: columns 1 and 2 are both named 'a'"),
         (b"a,b\n1,2,3\n", "", "f:2: 3 cells, but 2 columns"),
         (b'a\n"1\n2\n', "", "f:2: a quote is not closed"),
-        (b"a\n1\n", "b=N", "f has no column 'b'"),
         (b"a,b\n1,2\n3\n", "", "f:3: 1 cells, but 2 columns"),
         (b'a\n"1\n2"\n"x"y\n', "", "f:4: ',' expected after '\"'"),
         (b"a\n\x81\n", "", "f: the byte 0x81 in line 2 is not UTF-8"),
@@ -154,7 +153,7 @@ def test_empty_brackets_alone_may_be_text() -> None:
 
 def test_a_column_gets_the_type_that_is_certain() -> None:
     assert column("7", "", "null", "'-2.5") == [{"N": "7"}, None, {"NULL": True}, {"N": "-2.5"}]
-    assert column('[{"N":"1"}]', "{}", '{"a","b"}') == [{"L": [{"N": "1"}]}, {"M": {}}, {"SS": ["a", "b"]}]
+    assert column('[{"N":"1"}]', "{}") == [{"L": [{"N": "1"}]}, {"M": {}}]
     assert column(*["1"] * 9000, "'-1")[0] == {"N": "1"}
     assert column("1900000000", ttl="c") == [{"N": "1900000000"}]
     assert column("[]", "soon", dialect=Dialect(types={"c": "S"}), ttl="c") == [{"S": "[]"}, {"S": "soon"}]
@@ -164,7 +163,7 @@ def test_a_column_gets_the_type_that_is_certain() -> None:
 
 @pytest.mark.parametrize(
     "cells",
-    [("7", "-1"), ("'7",), ("true",), ("'-1", "007"), ("{}", '{"a": 1}'), (*["[]"] * 9000, "none")],
+    [("7", "-1"), ("'7",), ("true",), ("{}", '{"a": 1}'), (*["[]"] * 9000, "none")],
     ids=len,
 )
 def test_a_column_whose_type_is_in_doubt_stays_text(cells: tuple[str, ...]) -> None:
@@ -211,7 +210,7 @@ def test_the_name_of_the_key_is_a_usual_value() -> None:
         ("id,a\nx,1\nID,A\n", "f:3: this row looks like another header"),
         ("id (S),a (N)\nx,1\nid,a\n", "f:3: this row looks like another header"),
         ("id\nen\nid\n", "f:3: this row looks like another header"),
-        ("Order,id\nid,town\nx,Ulm\n", "f:2: both this row and line 1 name the key id"),
+        ("Order,id,\nid,town,zip\n", "f:2: 'zip' is in column 3, which has no name"),
         ("fr,French\nid,Indonesian\n", "f:1: this row is above the header in line 2, but may be an item"),
         ("id,town,\nx,Ulm, Donau\n", "f:2: ' Donau' is in column 3, which has no name"),
         (",id\n0,x\n17,y\n", "f:3: '17' is in column 1, which has no name: .*index=False"),
@@ -251,3 +250,53 @@ def test_a_header_has_types_unless_all_values_are_plain_text(value: Any, text: s
     file = io.BytesIO()
     write_csv([{"id": {"S": "1"}, "c": value}], file, Dialect(), BY_ID)
     assert file.getvalue().decode() == text
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "id,sort_by\nann,id\n",
+        "sort_by,id\nid,ann\n",
+        "id,town,first,second\nann,Ulm,id,town\n",
+        "id,first,second\nann,id,first\n",
+    ],
+)
+def test_the_names_of_columns_are_values_if_the_key_is_none_of_them(text: str) -> None:
+    names, cells = (line.split(",") for line in text.splitlines())
+    items = [{name: {"S": cell} for name, cell in zip(names, cells, strict=True)}]
+    assert read(text) == items
+    assert read(exported(items)) == items
+
+
+def exported(items: list[Any], dialect: Dialect = Dialect()) -> str:
+    file = io.BytesIO()
+    write_csv(items, file, dialect, BY_ID)
+    return file.getvalue().decode()
+
+
+@pytest.mark.parametrize("cells", [("{3,1,2}", "{}"), ("{0}",), ('{"new york","los angeles"}',)], ids=str)
+def test_text_in_braces_is_a_set_only_with_a_type(cells: tuple[str, ...]) -> None:
+    assert column(*cells) == [{"S": cell} for cell in cells]
+    assert list(column(cells[0], dialect=Dialect(types={"c": "SS"}))[0]) == ["SS"]
+
+
+@pytest.mark.parametrize("text", ["+4930123456", "-2", "-05:00", "'+1", "=A1", "@home"])
+def test_each_text_that_begins_like_a_formula_is_escaped_alike(text: str) -> None:
+    items = [{"id": {"S": text}, "c": {"S": text}}, {"id": {"S": "k"}, "c": {"S": "word"}}]
+    assert f"\r\n'{text},'{text}\r\n" in exported(items)
+    assert read(exported(items)) == items
+    assert column("word", f"'{text}", dialect=Dialect(escape_formulas=True))[1] == {"S": text}
+    with pytest.raises(InvalidFile, match=r"f:3: .* has an apostrophe before a formula"):
+        column("word", f"'{text}")
+
+
+def test_an_earlier_export_loses_no_apostrophe_before_a_signed_number() -> None:
+    """Up to 0.19.0, an export escaped neither `+49` nor `'+49`."""
+    text = "id (S),c (S)\r\na,'=A1\r\nb,+49\r\nc,'+49\r\n"
+    with pytest.raises(InvalidFile, match=r"f:4: .* --types c=S keeps it.*0\.19\.0"):
+        read(text)
+    assert [item["c"]["S"] for item in read(text, Dialect(types={"c": "S"}))] == ["=A1", "+49", "'+49"]
+    warnings: list[str] = []
+    options = ReadOptions(key=("id",), warn=warnings.append)
+    list(read_csv(io.BytesIO(b"id,c\r\na,'+49\r\nb,'+43\r\n"), "f", Dialect(escape_formulas=True), options))
+    assert ["0.19.0" in each for each in warnings] == [True]

@@ -285,9 +285,12 @@ def test_a_name_that_only_looks_typed_is_kept():
 def test_the_types_of_the_newer_console_are_kept_or_suggested():
     path = write("results.csv", ",".join(f'"{name}"' for name in EVERY_TYPE) + f"\n{CELLS}")
     [item], stderr = imported(path)
-    assert item == {**EVERY_TYPE, "sku": {"S": "7"}, "n": {"S": "-1.5"}, "ok": {"S": "true"}}
+    assert item == {**EVERY_TYPE, "sku": {"S": "7"}, "n": {"S": "-1.5"}, "ok": {"S": "true"}} | {
+        "tags": {"S": '{ "a, b" } '},
+        "sizes": {"S": "{ 3 }"},
+    }
     types = stderr.split()[-1]
-    assert types == "n=N,ok=BOOL"
+    assert types == "n=N,ok=BOOL,tags=SS,sizes=NS"
     assert imported(path, "--types", types, "--replace") == ([{**EVERY_TYPE, "sku": {"S": "7"}}], "")
 
 
@@ -346,7 +349,9 @@ def test_formulas_are_escaped_unless_the_export_is_raw_and_come_back():
     output_of("export", "goods", "safe.csv")
     header, *rows = Path("safe.csv").read_text().splitlines()
     assert header == '"sku (S)"," pad  (S)","\'=c (S)"'
-    assert [row.split(",")[2] for row in sorted(rows)] == [f"'{cell}" for cell in RISKY[:-2]] + RISKY[-2:]
+    assert [row.split(",")[2] for row in sorted(rows)] == [
+        cell if cell == "'plain" else f"'{cell}" for cell in RISKY
+    ]
     output_of("import", "safe", "safe.csv", "--create", "sku")
     assert stored("raw") == stored("safe") == items
 

@@ -94,6 +94,16 @@ def test_different_rows_with_one_key_are_refused(options):
     )
 
 
+def test_the_message_counts_all_repeated_keys():
+    again = [item | {"price": {"N": price}} for item in NEW[:50] for price in "12"]
+    message = refusal([*NEW, NEW[60], *again])
+    assert (
+        'new.json:112: this item has the same key as a different one at new.json:1 (sku = "new0")' in message
+    )
+    assert '; 50 keys have this problem, and the next are sku = "new1" at new.json:114, ' in message
+    assert "new9" not in message
+
+
 def test_different_rows_in_the_files_of_a_directory_create_no_table():
     write("parts/a.csv", "day,sku\n1,tea\n")
     write("parts/b.csv", "day,sku\n2,tea\n1.0,mate\n")
@@ -168,6 +178,14 @@ def test_an_invalid_key_of_an_index_is_found_before_the_first_write(cluster, val
 )
 def test_an_item_beside_those_that_are_read_is_refused(file):
     assert "Spare contains an item that would not be read" in refusal([file])
+
+
+def test_plain_json_has_items_only_in_arrays():
+    about = {"sku": "export-7", "at": "noon"}
+    assert "skipped about" in import_json({"about": about, "rows": [{"sku": "cocoa"}]}, "--plain")[1]
+    assert stored() == [{"sku": {"S": "cocoa"}}, MATE, TEA]
+    for spare in [about], {"more": [about]}:
+        assert "Spare contains an item" in refusal([{"Items": [{"sku": "chai"}], "Spare": spare}], "--plain")
 
 
 def test_other_data_beside_an_item_is_named():

@@ -104,7 +104,7 @@ def test_pasting_all_suggested_flags_gives_each_column_its_type(capsys, pets, vi
         }
 
     capsys.readouterr()
-    assert {code for _, _, code in types_with()} <= {"S", "L", "M", "NS"}
+    assert {code for _, _, code in types_with()} <= {"S", "L", "M"}
     assert types_with(*pasted(capsys.readouterr().err)) == {
         (table, name, "S" if name == KEYS[table] else CELLS[columns[name]])
         for table, columns in files.items()
@@ -137,8 +137,9 @@ def test_the_suggestion_for_a_directory_fits_all_its_files(cluster):
     write_columns("parts/a.csv", {"id": "a", "Net, $": "1", "zip": "1", "only": "1"})
     write_columns("parts/b.csv", {"id": "b", "Net, $": "2", "zip": "x"})
     notes = run_in_process("import", "parts", "parts", "--create", "id").stderr
-    assert "other files differ in zip, only" in notes
+    assert "other files differ in zip, so" in notes
     assert run_in_process("import", "parts", "parts", *pasted(notes)).status == 0
+    assert '"only": 1' in run_in_process("scan", "parts", "--json").stdout
     assert '"Net, $": 2' in run_in_process("scan", "parts", "--json").stdout
 
 

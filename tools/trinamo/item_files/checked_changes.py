@@ -15,7 +15,7 @@ import attrs
 import orjson
 
 from trinamo.formats.errors import FileError
-from trinamo.formats.same_key import are_equal, different_rows
+from trinamo.formats.same_key import are_equal
 from trinamo.item_files.changes import Change, ReadOptions, encoded
 from trinamo.item_files.keys import item_in, key_of, valid_item
 
@@ -32,16 +32,21 @@ class CheckedChanges:
     _size: int = 0
 
     def add(self, change: Change, options: ReadOptions) -> None:
-        """Raise `InvalidFile` if the table would reject a change, or if it would replace a different row."""
+        """Raise `InvalidFile` if the table would reject a change."""
         write = encoded(change.write, change.where)
         item = valid_item(item_in(change), change.where, options)
         key = key_of(item, change.where, options)
         row = self._size, change.is_explicit, key
         if not self._keys.execute("INSERT OR IGNORE INTO keys VALUES (?, ?, ?)", row).rowcount:
-            self._check_repetition(change, key, options)
+            self._check_repetition(change, key)
             self._keys.execute("UPDATE keys SET last = ?, is_explicit = is_explicit OR ? WHERE key = ?", row)
         self._size += self._file.write(pickle.dumps((write, change.where, key)))
         self.count += 1
+
+    def conflicts(self) -> Iterator[tuple[Change, Change]]:
+        """Yield the first two different items of each key that has some."""
+        for earlier, later in self._keys.execute("SELECT earlier, later FROM conflicts ORDER BY later"):
+            yield self._at(earlier)[0], self._at(later)[0]
 
     def __iter__(self) -> Iterator[tuple[Change, bytes]]:
         """Yield each change with the digest of its key."""
@@ -52,18 +57,22 @@ class CheckedChanges:
     def plain_puts(self) -> Iterator[tuple[Change, bytes]]:
         """Yield one put for each key whose stored item the input does not explicitly replace or delete."""
         for (offset,) in self._keys.execute("SELECT last FROM keys WHERE NOT is_explicit ORDER BY last"):
-            self._file.seek(offset)
-            yield self._next()
+            yield self._at(offset)
 
-    def _check_repetition(self, change: Change, key: bytes, options: ReadOptions) -> None:
+    def _check_repetition(self, change: Change, key: bytes) -> None:
         [(offset,)] = self._keys.execute("SELECT last FROM keys WHERE key = ?", (key,))
-        self._file.seek(offset)
-        earlier, _ = self._next()
+        earlier, _ = self._at(offset)
         self._file.seek(0, os.SEEK_END)
         if "PutRequest" in earlier.write and "PutRequest" in change.write:
             if not change.is_explicit and not are_equal(item_in(earlier), item_in(change)):
-                raise different_rows(item_in(change), options.key, change.where, earlier.where)
+                self._keys.execute(
+                    "INSERT OR IGNORE INTO conflicts VALUES (?, ?, ?)", (key, offset, self._size)
+                )
             self.replaced += 1
+
+    def _at(self, offset: int) -> tuple[Change, bytes]:
+        self._file.seek(offset)
+        return self._next()
 
     def _next(self) -> tuple[Change, bytes]:
         write, where, key = pickle.load(self._file)
@@ -77,6 +86,7 @@ def checked_changes() -> Iterator[CheckedChanges]:
         with tempfile.TemporaryFile() as file, closing(sqlite3.connect("")) as keys:
             keys.execute("PRAGMA journal_mode = OFF")
             keys.execute("CREATE TABLE keys (last INTEGER, is_explicit, key BLOB PRIMARY KEY) WITHOUT ROWID")
+            keys.execute("CREATE TABLE conflicts (key BLOB PRIMARY KEY, earlier, later) WITHOUT ROWID")
             yield CheckedChanges(file, keys)
     except (OSError, sqlite3.Error) as error:
         raise FileError(

@@ -6,9 +6,7 @@ or map as in DynamoDB JSON (`["a", "b"]`). Reading also accepts what AWS's conso
 """
 
 import base64
-import itertools
 import re
-from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 import orjson
@@ -17,10 +15,11 @@ from trinamo.item_files.changes import rejection
 from trinamo.item_files.values import AttributeValue, check_item, load_plain
 from trinamo.model.values.numbers import NumberError, canonical
 
-_FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*(?![+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z)[=+\-@])")
+_FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*[=+\-@])")
 """What a spreadsheet would evaluate, behind any number of apostrophes, so that escaping can be undone."""
-_USUAL_NUMBER: Final = re.compile(r"-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?")
-_SURELY_VALID: Final = re.compile(rf"(?P<N>{_USUAL_NUMBER.pattern})|(?P<BOOL>true|false)")
+SIGNED_NUMBER: Final = re.compile(r"'*\s*[+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z")
+"""The formulas that exports up to 0.19.0 did not escape. An export that escapes one puts its header in quotes."""
+_SURELY_VALID: Final = re.compile(r"(?P<N>-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?)|(?P<BOOL>true|false)")
 """The usual cells. Validating each of them would take three times as long as reading the file."""
 _LOOKS: Final = {
     "N": re.compile(r"(?:'?-)?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,2})?\Z"),
@@ -81,11 +80,6 @@ def likely_type(cell: str) -> str:
     except ValueError:
         return "S"
     return code if is_valid else "S"
-
-
-def without_usual_numbers(cells: Iterable[str]) -> Iterator[str]:
-    """Skip the cells that surely are valid numbers. It is faster than `likely_type`."""
-    return itertools.filterfalse(_USUAL_NUMBER.fullmatch, cells)
 
 
 def cell_of(value: AttributeValue) -> str:

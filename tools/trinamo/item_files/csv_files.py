@@ -12,10 +12,10 @@ from typing import IO, Final
 import attrs
 
 from trinamo.formats.errors import InvalidFile
-from trinamo.item_files.changes import Change, ReadOptions, listed, put
-from trinamo.item_files.csv_cells import likely_type, unescape_formula, value_of
+from trinamo.item_files.changes import Change, ReadOptions, put
+from trinamo.item_files.csv_cells import SIGNED_NUMBER, likely_type, unescape_formula, value_of
 from trinamo.item_files.csv_header import Header, find_header
-from trinamo.item_files.csv_points import Points
+from trinamo.item_files.csv_points import GROUPED, Points
 from trinamo.item_files.csv_rows import Batch, batches_of, head_of, lines_of
 from trinamo.item_files.csv_types import BY_CELL, ColumnTypes, types_flag, unescaped
 from trinamo.item_files.files import spooled
@@ -35,6 +35,10 @@ class Dialect:
     """Whether formulas have an apostrophe even if the header has no types."""
     raw: bool = False
     """Whether a writer adds neither types nor apostrophes."""
+
+    @property
+    def escapes(self) -> bool:
+        return self.escape_formulas or not self.raw
 
 
 def read_types(text: str) -> dict[str, str]:
@@ -71,7 +75,9 @@ def read_csv(
     with spooled(map(columns.observe, batches)) as observed:
         columns.settle()
         for batch in observed:
-            yield from columns.changes_in(batch)
+            for line, row in zip(*batch, strict=True):
+                where = f"{name}:{line}"
+                yield put(columns.item_of(row, where), where)
     if seen is not None:
         seen.append(columns.types)
 
@@ -83,9 +89,9 @@ class _Columns:
         self._given = {
             each if each in header.names else unescaped(each): code for each, code in dialect.types.items()
         }
-        _check_header(header, name, self._given)
+        _check_header(header, name)
         self._name, self._dialect, self._options = name, dialect, options
-        self._is_escaped = dialect.escape_formulas or header.is_typed
+        self._header, self._has_warned = header, False
         given = {**options.key_types, **self._given}
         declared = [
             (column, given.get(column, code)) for column, code in zip(header.names, header.types, strict=True)
@@ -96,49 +102,29 @@ class _Columns:
             name, [(each, "N" if each == self._ttl else code) for each, code in declared]
         )
         self._points = None if header.is_typed or header.delimiter == "," else Points(header.delimiter)
+        self._ambiguous: set[str] = set()
         if header.is_padded:
             options.warn(
                 f"{name}:{header.first_line}: removed the spaces around names and values; use quotes to keep them"
             )
 
     def observe(self, batch: Batch) -> Batch:
-        lines, rows = batch
-        for (name, code), cells in zip(self.types.declared, zip(*rows, strict=True), strict=True):
+        for (name, code), cells in zip(self.types.declared, zip(*batch[1], strict=True), strict=True):
+            if name not in self._given and name != self._ttl and (any(cells) or self._dialect.empty_strings):
+                self.types.unconfirmed.add(name)
             if name and code is None:
                 self.types.observe(name, cells)
             if self._points is not None:
-                self._points.observe(name, cells, lines)
+                self._points.observe(name, cells)
         return batch
 
     def settle(self) -> None:
-        """Fix the types after the last batch. Raises `InvalidFile`."""
-        ambiguous = {} if self._points is None else self._points.ambiguous()
-        self.types.settle(self._options.key, ambiguous)
-        for name, code in self.types.declared:
-            if code == "N" and name in ambiguous:
-                line, cell = ambiguous[name]
-                raise InvalidFile(
-                    f"{self._name}:{line}: {cell!r} in column {name} is ambiguous, because its point may separate"
-                    f" thousands: write {cell.strip().replace('.', '')} or {cell.strip()}0"
-                )
+        """Fix the types after the last batch."""
+        self._ambiguous = set() if self._points is None else self._points.ambiguous()
+        self.types.settle(self._options.key, self._ambiguous)
 
-    def changes_in(self, batch: Batch) -> Iterator[Change]:
-        """Yield the items in some rows. Raises `InvalidFile`."""
-        names = [name for name, _ in self.types.declared]
-        typed = [(name, code) for name, code in self.types.declared if code not in (None, "S")]
-        is_usual = all(names) and len(set(names)) == len(names) and not self._dialect.empty_strings
-        for line, row in zip(*batch, strict=True):
-            where = f"{self._name}:{line}"
-            if is_usual and "'" not in "".join(row):  # the same as `_item_of`, in half the time
-                item: Item = {name: {"S": cell} for name, cell in zip(names, row, strict=False) if cell}
-                for name, code in typed:
-                    if name in item:
-                        item[name] = self._value(item[name]["S"], name, str(code), where)
-            else:
-                item = self._item_of(row, where)
-            yield put(item, where)
-
-    def _item_of(self, row: list[str], where: str) -> Item:
+    def item_of(self, row: list[str], where: str) -> Item:
+        """Return the item in a row. Raises `InvalidFile`."""
         item: Item = {}
         for (name, code), cell in zip(self.types.declared, row, strict=True):
             is_text = code is None or code == "S"
@@ -152,16 +138,27 @@ class _Columns:
 
     def _unescaped(self, cell: str, name: str, where: str) -> str:
         bare = unescape_formula(cell)
-        if self._is_escaped:
+        may_be_old = not self._header.is_quoted and SIGNED_NUMBER.match(cell) is not None
+        if bare == cell or (self._header.is_typed and not may_be_old):
             return bare
-        if bare != cell and name not in self._given:
-            raise InvalidFile(
-                f"{where}: {cell[:40]!r} in column {name} has an apostrophe before a formula:"
-                f" {self._options.flag('--escape-formulas')} removes it, and {types_flag({name: 'S'})} keeps it"
-            )
+        found = f"{where}: {cell[:40]!r} in column {name} has an apostrophe before a formula"
+        origin = "; in an export of Trinamo 0.19.0 or earlier, it belongs to the value" if may_be_old else ""
+        if self._dialect.escape_formulas:
+            if may_be_old and not self._has_warned:
+                self._has_warned = True
+                self._options.warn(f"{found}, which was removed{origin}")
+            return bare
+        if name not in self._given:
+            remedies = f"{self._options.flag('--escape-formulas')} removes it, and {types_flag({name: 'S'})} keeps it"
+            raise InvalidFile(f"{found}: {remedies}{origin}")
         return cell
 
     def _value(self, cell: str, name: str, code: str, where: str) -> AttributeValue:
+        if code == "N" and name in self._ambiguous and GROUPED.fullmatch(cell):
+            raise InvalidFile(
+                f"{where}: {cell!r} in column {name} is ambiguous, because its point may separate thousands:"
+                f" write {cell.strip().replace('.', '')} or {cell.strip()}0"
+            )
         try:
             return value_of(cell, likely_type(cell) if code == BY_CELL else code)
         except ValueError as error:
@@ -173,7 +170,7 @@ class _Columns:
             ) from None
 
 
-def _check_header(header: Header, name: str, types: Mapping[str, str]) -> None:
+def _check_header(header: Header, name: str) -> None:
     if not any(header.names):
         raise InvalidFile(f"{name} has no header")
     seen: dict[tuple[str, str | None], int] = {}
@@ -182,5 +179,3 @@ def _check_header(header: Header, name: str, types: Mapping[str, str]) -> None:
             raise InvalidFile(
                 f"{name}:{header.first_line}: columns {seen[column]} and {number} are both named {column[0]!r}"
             )
-    if missing := types.keys() - set(header.names):
-        raise InvalidFile(f"{name} has no column {min(missing)!r}; the columns are {listed(header.names)}")

@@ -37,6 +37,7 @@ class Header:
     last_line: int
     is_padded: bool
     """Spaces align the columns, so they are no part of a cell without quotes."""
+    is_quoted: bool
 
     @property
     def is_typed(self) -> bool:
@@ -49,18 +50,17 @@ class OtherHeaders:
     def __init__(self, header: Header, key: Sequence[str]) -> None:
         self._header = header
         self._names = {_bare(cell) for cell in header.cells if cell}
-        name = key[0] if key else next(filter(None, header.names))
-        cases = {name, name.lower(), name.upper(), name.title(), header.cells[header.names.index(name)]}
-        cells = {each + ending for each in cases for ending in ("", " (S)", " (N)", " (B)")}
-        forms = ("{}", " {}", "{} ", " {} ", BYTE_ORDER_MARK + "{}", BYTE_ORDER_MARK + '"{}"')
-        self.key_cells = frozenset(form.format(cell) for form in forms for cell in cells)
-        """Such a header has one of these cells."""
+        self._at = header.names.index(key[0] if key else next(filter(None, header.names)))
 
     def resembles(self, row: Sequence[str]) -> bool:
-        """Whether a row names the key and another column. The key's name alone is a usual value: `id,Indonesian`."""
-        if self.key_cells.isdisjoint(row):
+        """Whether the key's cell is the name of a column, in a row that names the key and another column.
+
+        The key's name alone is a usual value: `id,Indonesian`.
+        """
+        if self._at >= len(row) or _bare(row[self._at]) not in self._names:
             return False
-        return len(self._names.intersection(map(_bare, row))) >= min(2, len(self._names))
+        named = self._names.intersection(map(_bare, row))
+        return _bare(self._header.cells[self._at]) in named and len(named) >= min(2, len(self._names))
 
     def repeats(self, row: Sequence[str]) -> bool:
         """Whether a row is the header again. With a single column, it could as well be an item."""
@@ -163,7 +163,10 @@ def _headers_at(
             continue
         cells = [cell.strip() if _is_padded(cell, text, exact) else cell for cell in cells]
         names, types = _split_types(cells, key, is_escaped)
-        yield Header(tuple(names), types, tuple(cells), delimiter, at + 1, at + rows.line_num, bool(padded))
+        is_quoted = text.rstrip("\r\n") == delimiter.join(map(_in_quotes, cells))
+        yield Header(
+            tuple(names), types, tuple(cells), delimiter, at + 1, at + rows.line_num, bool(padded), is_quoted
+        )
 
 
 def _is_padded(cell: str, row: str, exact: Collection[str]) -> bool:

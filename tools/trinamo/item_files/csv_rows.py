@@ -107,16 +107,21 @@ class _RowChecks:
     """Tells the rows of items from blank rows and headers."""
 
     def __init__(self, header: Header, name: str, key: Sequence[str]) -> None:
-        self._header, self._name, self._key = header, name, key
+        self._header, self._name = header, name
         self._others = OtherHeaders(header, key)
         self._unnamed = [at for at, column in enumerate(header.names) if not column]
         self._named = max(at for at, column in enumerate(header.names, start=1) if column)
-        self._is_first = True
         self._next_counts: Sequence[str] = ("0", "1")
 
     def is_item(self, row: list[str], line: int) -> bool:
         """Return whether a row is an item, and give it the header's width. Raises `InvalidFile`."""
-        if not self._others.key_cells.isdisjoint(row) and self._is_header(row, line):
+        if self._others.resembles(row):
+            if not self._others.repeats(row):
+                raise InvalidFile(
+                    f"{self._name}:{line}: this row looks like another header than that in line"
+                    f" {self._header.first_line}: import joined files one by one, or use JSON if it is an item"
+                )
+            self._next_counts = (*self._next_counts[-1:], "0", "1")
             return False
         width = len(self._header.names)
         if len(row) != width:
@@ -137,24 +142,4 @@ class _RowChecks:
                     f"{self._name}:{line}: {row[at][:40]!r} is in column {at + 1}, which has no name:"
                     f" name or remove the column, or {other}"
                 )
-        self._is_first = False
         return True
-
-    def _is_header(self, row: list[str], line: int) -> bool:
-        header, where = self._header, f"{self._name}:{line}"
-        if self._others.repeats(row):
-            self._next_counts = (*self._next_counts[-1:], "0", "1")
-            return True
-        if self._others.resembles(row):
-            raise InvalidFile(
-                f"{where}: this row looks like another header than that in line {header.first_line}:"
-                " import joined files one by one, or use JSON if it is an item"
-            )
-        if self._is_first and self._key and not header.is_typed and set(self._key) <= set(row):
-            first = self._key[0]
-            if row.index(first) != header.names.index(first):
-                raise InvalidFile(
-                    f"{where}: both this row and line {header.first_line} name the key {first}:"
-                    " remove a title above the header, or move this row down if it is an item"
-                )
-        return False

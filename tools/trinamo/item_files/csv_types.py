@@ -1,7 +1,7 @@
 """The types of CSV columns that nothing declares, and the flag `--types`.
 
-A column gets a type that is certain: all its cells are lists, maps or sets as AWS's console writes them, or numbers of
-which one has the console's apostrophe. Digits and `true` are often meant as text, so a note only suggests the flag.
+A column is text unless its form is unmistakable: lists and maps of DynamoDB JSON, or numbers of which one has the
+apostrophe of AWS's console. Digits, `true` and `{1,2}` are often meant as text, so a note only suggests the flag.
 A suggestion must work when it is pasted. So a type is suggested only if every cell that the flag reaches has that type.
 """
 
@@ -15,11 +15,11 @@ import attrs
 from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.item_files.changes import listed
-from trinamo.item_files.csv_cells import likely_type, without_usual_numbers
+from trinamo.item_files.csv_cells import likely_type
 
 BY_CELL: Final = "*"
-"""In place of the type of a column that mixes lists, maps and sets."""
-_COLLECTIONS: Final = frozenset(("L", "M", "SS", "NS", BY_CELL))
+"""In place of the type of a column that mixes lists and maps."""
+_DOCUMENTS: Final = frozenset(("L", "M", BY_CELL))
 _ESCAPE: Final = re.compile(r"\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|U00(?:0[0-9a-f]|10)[0-9a-f]{4}|[nrt])")
 _SPECIAL: Final = re.compile(r"[,\\]|\A[ ~-]| \Z")
 """What `--types` or the parser of flags would interpret. An outer space would keep other headers from being trimmed."""
@@ -58,6 +58,8 @@ class ColumnTypes:
     file: str
     declared: list[tuple[str, str | None]]
     """Each column, with the type that a key, the header or `--types` gives it, or that is certain."""
+    unconfirmed: set[str] = attrs.field(factory=set, init=False)
+    """The columns that have a value, and whose type neither `--types` nor TTL gives."""
     _likely: dict[str, str] = attrs.field(factory=dict, init=False)
     _marked: set[str] = attrs.field(factory=set, init=False)
     """The columns with a cell that only the console writes. Any JSON text may be `[]`."""
@@ -67,26 +69,23 @@ class ColumnTypes:
         likely = self._likely.get(column)
         if likely == "S":
             return
-        for cell in set(without_usual_numbers(cells) if likely == "N" else cells).difference(("", "null")):
+        for cell in set(cells).difference(("", "null")):
             if (code := likely_type(cell)) != likely:
-                likely = code if likely is None else BY_CELL if {likely, code} <= _COLLECTIONS else "S"
+                likely = code if likely is None else BY_CELL if {likely, code} <= _DOCUMENTS else "S"
                 self._likely[column] = likely
                 if likely == "S":
                     return
-            if cell[0] == "'" or (code in _COLLECTIONS and cell not in ("[]", "{}")):
+            if cell[0] == "'" or (code in _DOCUMENTS and cell not in ("[]", "{}")):
                 self._marked.add(column)
 
     def settle(self, key: Collection[str], doubtful: Collection[str]) -> None:
         """Declare the types that are certain, after the last cell. A key or a doubtful number gets no suggestion."""
         for at, (column, _) in enumerate(self.declared):
             code = self._likely.get(column)
-            if column in self._marked and (code == "N" or (code in _COLLECTIONS and column not in key)):
+            if column in self._marked and (code == "N" or (code in _DOCUMENTS and column not in key)):
                 self.declared[at] = column, self._likely.pop(column)
             elif code is not None and (column in key or column in doubtful or code == BY_CELL):
                 self._likely[column] = "S"
-
-    def has(self, column: str) -> bool:
-        return any(name == column for name, _ in self.declared)
 
     def allows(self, column: str, code: str) -> bool:
         """Whether the type fits all values of the column, of which there may be none."""

@@ -87,7 +87,7 @@ def _of_one_table(walk: _Walk, options: ReadOptions) -> Iterator[tuple[Any, str]
             if names[number] == chosen:
                 yield value, where
             elif unnamed and tables[number].is_guessed:
-                check_skipped(value, names[number], where, options)
+                check_skipped([value], names[number], where, options)
 
 
 class _Walk:

@@ -47,23 +47,23 @@ def other_data(members: dict[str, Any], known: Collection[str] = ()) -> list[str
 
 
 def check_skipped(value: Any, name: str, where: str, options: ReadOptions) -> None:
-    """Raise `InvalidFile` if a member that is not read contains an item. Anything else only describes the items."""
-    waiting = [value]
-    for each in waiting:
-        if isinstance(each, dict) and _is_item(each, options):
-            raise InvalidFile(
-                f"{where}: {listed([name])} contains an item that would not be read:"
-                " move it to the other items, or remove it"
-            )
-        if isinstance(each, dict | list):
-            waiting += each.values() if isinstance(each, dict) else each
+    """Raise `InvalidFile` if a member that is not read contains an item. Anything else only describes the items.
 
-
-def _is_item(value: dict[str, Any], options: ReadOptions) -> bool:
-    """An object with nothing but keys is the cursor of a page."""
-    if not has_key(value, options) or value.keys() <= {*options.key, *options.key_types}:
-        return False
-    return options.plain or isinstance(value[options.key[0]], dict)
+    Any object may have a member with the key's name, so an item in plain JSON counts only in an array.
+    """
+    waiting = [(value, False)]
+    for each, is_in_array in waiting:
+        if isinstance(each, list):
+            waiting += ((element, True) for element in each)
+        elif isinstance(each, dict):
+            waiting += ((member, False) for member in each.values())
+            is_cursor = each.keys() <= {*options.key, *options.key_types}
+            is_keyed = has_key(each, options) and not is_cursor
+            if is_keyed and (isinstance(each[options.key[0]], dict) or (options.plain and is_in_array)):
+                raise InvalidFile(
+                    f"{where}: {listed([name])} contains an item that would not be read:"
+                    " move it to the other items, or remove it"
+                )
 
 
 def change_of(value: Any, where: str, options: ReadOptions) -> Change:

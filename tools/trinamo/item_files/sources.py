@@ -11,7 +11,7 @@ from trinamo.formats.ion_binary import BINARY_ION
 from trinamo.formats.streams import peek
 from trinamo.item_files.changes import Change, ReadOptions, WrongOptions, choose_table, listed
 from trinamo.item_files.csv_files import Dialect, read_csv
-from trinamo.item_files.csv_types import ColumnTypes, types_flag
+from trinamo.item_files.csv_types import ColumnTypes, types_flag, unescaped
 from trinamo.item_files.files import BYTE_ORDER_MARK, Advance, reading
 from trinamo.item_files.ion_files import read_ion
 from trinamo.item_files.json_files import read_json
@@ -52,10 +52,15 @@ def check_options(kind: str, dialect: Dialect, *, plain: bool) -> None:
 
 
 def read_path(
-    path: Path, kind: str | None, dialect: Dialect, options: ReadOptions, advance: Advance
+    path: Path,
+    kind: str | None,
+    dialect: Dialect,
+    options: ReadOptions,
+    advance: Advance,
+    seen: list[ColumnTypes] | None = None,
 ) -> Iterator[Change]:
-    """Yield the changes in a file, or in the files of a directory, one after another. Raises `FileError`."""
-    seen: list[ColumnTypes] = []
+    """Yield the changes in a file, or in the files of a directory, and add CSV files to `seen`. Raises `FileError`."""
+    seen = [] if seen is None else seen
     for file in find_data(path, options) if is_directory(path) else [DataFile(path)]:
         count = 0
         name = "stdin" if str(file.path) == "-" else str(file.path)
@@ -65,15 +70,19 @@ def read_path(
                 yield change
         if file.item_count not in (None, count):
             raise InvalidFile(f"{name} has {count} items, but the manifest says {file.item_count}")
+    columns = {column: None for each in seen for column, _ in each.declared}
+    for name in dialect.types:
+        if name not in columns and unescaped(name) not in columns:
+            raise InvalidFile(
+                f"{'stdin' if str(path) == '-' else path} has no column {unescaped(name)!r}; the columns are {listed(columns)}"
+            )
 
     @cache
     def name_for(column: str, code: str) -> str | None:
-        return column if all(each.has(column) and each.allows(column, code) for each in seen) else None
+        return column if all(each.allows(column, code) for each in seen) else None
 
-    for each in seen:
-        for note in each.notes(
-            name_for, lambda types: f"--replace {types_flag(types)}"
-        ):  # the strings are stored
+    for each in seen:  # the strings are stored, so the flag needs --replace
+        for note in each.notes(name_for, lambda types: f"--replace {types_flag(types)}"):
             options.warn(note)
 
 
