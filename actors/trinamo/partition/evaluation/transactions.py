@@ -7,7 +7,8 @@ the items, and `finish` performs or discards the writes, as the ledger has decid
 
 1. All writes of a transaction are evaluated, also after one was refused, since the client gets every reason.
 2. `execute` decides once about each transaction id: a late copy of a request neither repeats a transaction nor performs
-   one that was refused. The decisions are kept for `REMEMBERED_US`, longer than a client's token is valid.
+   one that was refused. The decisions are kept for `REMEMBERED_US`, longer than a client's token is valid. Users can advance
+   the wall clock, so a decision also stays until it is old by the monotonic clock (`trinamo.partition.state.old_entries`).
 3. `prepare` does everything that may fail. `finish` only writes values that the locks contain.
 """
 

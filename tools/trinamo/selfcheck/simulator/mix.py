@@ -2,6 +2,7 @@
 
 Each seed has only some of them, and many of each: what is always there hides what needs its absence (Groce et al., Swarm
 Testing, 2012). While nodes crash all the time, few transactions end, and each new leader repairs what the last one forgot.
+While clients write all the time, the next write repairs a stale index.
 """
 
 import random

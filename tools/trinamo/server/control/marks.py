@@ -1,7 +1,8 @@
 """Finds what has changed in a table since a mark.
 
 The catalog and the partitions tell what has changed, not the requests. So it does not matter who has written: a client, chaos,
-TTL, auto scaling or another process. All functions raise operating errors.
+TTL, auto scaling or another process. In return, even an unused table costs one request to each of its partitions.
+All functions raise operating errors.
 """
 
 from collections.abc import Mapping, Sequence
