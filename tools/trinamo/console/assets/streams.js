@@ -27,7 +27,7 @@ const COLUMNS = [
   { title: "Event", width: 92, sort: { id: "event", value: (row) => row.eventName }, cell: kind },
   {
     title: "Key",
-    width: 130,
+    width: 100,
     fits: true,
     sort: { id: "key", value: keyText },
     cell: keyText,
