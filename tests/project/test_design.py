@@ -1,6 +1,6 @@
 """Code cites the rules that it follows, as `docs/design/raft.md` or `docs/design/raft.md, rule 4`. Each of them exists.
 
-A new rule gets the next number of its page, so that citations stay right.
+Only the number is checked. So give a new rule the next number of its page, or else update the citations yourself.
 """
 
 import re

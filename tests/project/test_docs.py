@@ -41,6 +41,10 @@ def test_the_readme_lists_the_pages_of_the_guide_in_their_order() -> None:
     assert [DOCS / name for name in re.findall(r"\(docs/(\S+)\)", row)] == guide()
 
 
+def test_the_guide_links_into_no_design_page() -> None:
+    assert [page.name for page in guide() if re.search(r"\]\([^)]*design/", page.read_text())] == []
+
+
 def test_an_excerpt_is_part_of_its_file() -> None:
     excerpts = [each for page in DOCS.glob("*/*.md") for each in EXCERPT.findall(page.read_text())]
     assert len(excerpts) >= 8
