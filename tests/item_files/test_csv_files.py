@@ -296,6 +296,10 @@ def test_an_earlier_export_loses_no_apostrophe_before_a_signed_number() -> None:
     with pytest.raises(InvalidFile, match=r"f:4: .* --types c=S keeps it.*0\.19\.0"):
         read(text)
     assert [item["c"]["S"] for item in read(text, Dialect(types={"c": "S"}))] == ["=A1", "+49", "'+49"]
+    with pytest.raises(InvalidFile, match=r"0\.19\.0"):
+        read('"id (S)"," c (S)"\r\na,\'+49\r\n')
+    padded = [{"id": {"S": "a"}, " c": {"S": "+49"}}]
+    assert read(exported(padded)) == padded
     warnings: list[str] = []
     options = ReadOptions(key=("id",), warn=warnings.append)
     list(read_csv(io.BytesIO(b"id,c\r\na,'+49\r\nb,'+43\r\n"), "f", Dialect(escape_formulas=True), options))

@@ -18,7 +18,7 @@ from trinamo.model.values.numbers import NumberError, canonical
 _FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*[=+\-@])")
 """What a spreadsheet would evaluate, behind any number of apostrophes, so that escaping can be undone."""
 SIGNED_NUMBER: Final = re.compile(r"'*\s*[+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z")
-"""The formulas that exports up to 0.19.0 did not escape. An export that escapes one puts its header in quotes."""
+"""The formulas that exports up to 0.19.0 did not escape. An export that escapes one shows that by its header."""
 _SURELY_VALID: Final = re.compile(r"(?P<N>-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?)|(?P<BOOL>true|false)")
 """The usual cells. Validating each of them would take three times as long as reading the file."""
 _LOOKS: Final = {

@@ -38,8 +38,8 @@ def write_csv(
         shown = printable if file.isatty() else str
         text = io.TextIOWrapper(file, "utf-8", newline="")
         try:
-            is_quoted = columns.has_signed_number and dialect.escapes
-            text.write(_header_line([shown(cell) for cell in header.cells], delimiter, is_quoted))
+            is_marked = columns.has_signed_number and dialect.escapes
+            text.write(_header_line([shown(cell) for cell in header.cells], delimiter, is_marked))
             # Rows end with CR LF, as in RFC 4180, so the writer quotes cells with either of them.
             is_hidden = len(names) == 1 and delimiter != ","  # such a header does not show the delimiter
             rows = csv.writer(
@@ -100,11 +100,13 @@ def _header(names: list[str], types: dict[str, str], dialect: Dialect, options: 
     raise FileError(f"a CSV header cannot hold the names {listed(names)}: export to .jsonl")
 
 
-def _header_line(cells: list[str], delimiter: str, is_quoted: bool = False) -> str:
+def _header_line(cells: list[str], delimiter: str, is_marked: bool = False) -> str:
+    """A marked header has a form that no earlier release wrote. See `Header.may_be_old`."""
     line = io.StringIO()
-    is_quoted |= any(cell != cell.strip() for cell in cells)  # a reader trims names that are not in quotes
-    quoting = csv.QUOTE_ALL if is_quoted else csv.QUOTE_MINIMAL
-    csv.writer(line, delimiter=delimiter, quoting=quoting).writerow(cells)
+    padded = any(cell != cell.strip() for cell in cells)  # a reader trims names that are not in quotes
+    quoting = csv.QUOTE_ALL if padded or is_marked else csv.QUOTE_MINIMAL
+    end = "\n" if padded and is_marked else "\r\n"
+    csv.writer(line, delimiter=delimiter, quoting=quoting, lineterminator=end).writerow(cells)
     return line.getvalue()
 
 

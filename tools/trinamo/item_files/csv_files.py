@@ -138,7 +138,7 @@ class _Columns:
 
     def _unescaped(self, cell: str, name: str, where: str) -> str:
         bare = unescape_formula(cell)
-        may_be_old = not self._header.is_quoted and SIGNED_NUMBER.match(cell) is not None
+        may_be_old = self._header.may_be_old and SIGNED_NUMBER.match(cell) is not None
         if bare == cell or (self._header.is_typed and not may_be_old):
             return bare
         found = f"{where}: {cell[:40]!r} in column {name} has an apostrophe before a formula"

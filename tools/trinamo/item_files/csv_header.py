@@ -37,7 +37,8 @@ class Header:
     last_line: int
     is_padded: bool
     """Spaces align the columns, so they are no part of a cell without quotes."""
-    is_quoted: bool
+    may_be_old: bool
+    """An export up to 0.19.0 may have written it: it used quotes only for names with outer spaces, and CR LF."""
 
     @property
     def is_typed(self) -> bool:
@@ -164,9 +165,9 @@ def _headers_at(
         cells = [cell.strip() if _is_padded(cell, text, exact) else cell for cell in cells]
         names, types = _split_types(cells, key, is_escaped)
         is_quoted = text.rstrip("\r\n") == delimiter.join(map(_in_quotes, cells))
-        yield Header(
-            tuple(names), types, tuple(cells), delimiter, at + 1, at + rows.line_num, bool(padded), is_quoted
-        )
+        may_be_old = not is_quoted or (text.endswith("\r\n") and any(cell != cell.strip() for cell in cells))
+        lines_used = at + 1, at + rows.line_num
+        yield Header(tuple(names), types, tuple(cells), delimiter, *lines_used, bool(padded), may_be_old)
 
 
 def _is_padded(cell: str, row: str, exact: Collection[str]) -> bool:
