@@ -40,6 +40,7 @@ OF_OTHER_TOOLS = {
     "lock.json": {"version": 3, "resources": ["a"]},
     "config.json": {"TableName": "books", "Region": "eu-west-1"},
     "outputs.json": {"TableName": "pens"},
+    "appsettings.json": {"Table": {"TableName": "books"}},
     "scan.json": {"TableName": "books", "FilterExpression": "a = :a"},
     "strings.json": {"Resources": ["Hello"]},
     "manifest.json": '{"name": "café"}'.encode("cp1252"),
@@ -63,6 +64,7 @@ DAMAGED = {
     "puts.json": '{"books": [{"PutRequest": ',
     "ttl.json": '{"TimeToLiveSpecification": {',
     "keyless.json": {"tables": [{"TableName": "pens", **KEYED}, KEYED]},
+    "spelling.json": {"TableName": "pens", "keySchema": KEYED["KeySchema"]},
     "terraform.tfvars.json": '{"stage": ',
 }
 
@@ -74,11 +76,17 @@ def test_the_file_of_another_tool_is_skipped(tmp_path, name):
     assert all(note.startswith(name) for note in initial.notes)
 
 
-@pytest.mark.parametrize("name", ["job.yaml", "site.yml", "words.json", "deep.json", "config.json"])
+@pytest.mark.parametrize("name", ["job.yaml", "site.yml", "words.json", "deep.json"])
 def test_a_named_file_is_never_skipped(tmp_path, name):
     Project(tmp_path, {"books.json": BOOKS, name: OF_OTHER_TOOLS[name]})
     with pytest.raises(ValueError, match=name):
         read_declarations([tmp_path, tmp_path / name], Given({}))
+
+
+def test_a_named_table_without_a_key_is_left_to_create_table(tmp_path):
+    Project(tmp_path, {"config.json": OF_OTHER_TOOLS["config.json"]})
+    [table] = read_declarations([tmp_path / "config.json"], Given({})).tables
+    assert table.request["TableName"] == "books"
 
 
 def test_the_note_has_no_advice_for_a_template(tmp_path):

@@ -1,5 +1,6 @@
 """Directories of declarations: `cdk.out`, dumps of dynamodump, modules of Terraform, and any files side by side."""
 
+import re
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -11,7 +12,7 @@ from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.formats import TERRAGRUNT, read_file
 from trinamo.templates.other_files import is_of_other_tool
-from trinamo.templates.reading import Reading, members
+from trinamo.templates.reading import DeclaredTable, Reading, members
 from trinamo.templates.terraform.files import configuration_paths, is_configuration
 from trinamo.templates.unread_files import unread_files
 
@@ -20,6 +21,7 @@ Part = tuple[Path, Callable[[Reading], None]]
 
 _SUFFIXES: Final = (".json", ".yaml", ".yml", ".template")
 _OF_TYPESCRIPT: Final = ("package.json", "package-lock.json", "tsconfig.json")
+_OF_SHAPE: Final = re.compile(r"(?i)schema|definition|indexes")  # also if a member is misspelled
 _DUMPED_TABLE: Final = "schema.json"
 
 
@@ -35,7 +37,7 @@ def parts_of(directory: Path) -> list[Part]:
     entries = sorted(each for each in directory.iterdir() if not (assembly and each.name in _OF_TYPESCRIPT))
     paths = [path for path in entries if path.suffix.lower() in _SUFFIXES and path.is_file()]
     parts: list[Part] = [
-        (path, partial(read_file, path=path)) for path in paths if not is_configuration(path)
+        (path, partial(_read_unnamed, path=path)) for path in paths if not is_configuration(path)
     ]
     if configuration_paths(directory):
         parts.append((directory, partial(terraform.read_directory, directory=directory)))
@@ -61,8 +63,20 @@ def is_of_tool(path: Path) -> bool:
     return path.is_dir() or path.name.endswith((".template", ".template.json", ".tfstate"))
 
 
+def _read_unnamed(reading: Reading, path: Path) -> None:
+    """Read a file that the user has not named. An application's settings or a Scan request may only refer to a table."""
+    read_file(reading, path)
+    found = reading.found
+    if found.tables and not (found.stacks or found.items or any(map(_has_shape, found.tables))):
+        raise UnknownFormat(f"{path}: this has a TableName but no KeySchema, so it creates no table")
+
+
 def _reject_unit(_: Reading, unit: Path) -> None:
     raise UnknownFormat(f"{unit}: Trinamo does not evaluate this file: {TERRAGRUNT}")
+
+
+def _has_shape(table: DeclaredTable) -> bool:
+    return any(_OF_SHAPE.search(str(name)) for name in table.request)
 
 
 def _is_dump(directory: Path) -> bool:
