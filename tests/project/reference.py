@@ -147,7 +147,7 @@ def faults() -> Iterator[str]:
 
 def simulated_faults() -> Iterator[str]:
     yield table(
-        ("Fault", "What exactly happens", "The number in a token"),
+        ("Fault", "What exactly happens", "The number in a replay token"),
         [(f"`{name}`", *texts) for name, texts in fault_tools.SIMULATED.items()],
     )
 
@@ -155,7 +155,7 @@ def simulated_faults() -> Iterator[str]:
 def fault_fields() -> Iterator[str]:
     rows = []
     for verb in VERBS.values():
-        aliases = (f" (alias `{alias}`)" for alias, name in ALIASES.items() if name == verb.name)
+        aliases = (f" (also `{alias}`)" for alias, name in ALIASES.items() if name == verb.name)
         name = f"`{verb.name}`{''.join(aliases)}"
         if verb.name == NETWORK_DELAY:
             name = "`delay` between nodes (in Python, delay_frames)"
@@ -189,7 +189,7 @@ def behaviors() -> Iterator[str]:
     for kind, explanation in sorted(KINDS.items()):
         aliases = names(each for each in spellings if each != kind and kind in event_names(each))
         rows.append((f"`{kind}`", explanation.event, aliases))
-    yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
+    yield table(("Rule", "The outcome is wrong when", "Other names"), rows)
 
 
 def adviser() -> Iterator[str]:

@@ -7,7 +7,6 @@ A comment above a block makes it a step. The steps of a page run in order, in on
     <!-- fails with: TEXT -->   likewise, but its status must be 1
     <!-- refused with: TEXT --> likewise, but its status must be 2
     <!-- starts: server -->     starts the block's server, in place of an earlier one. The page then uses its address
-    <!-- starts: service -->    starts the block's program, and waits for its first line. It must run until `trinamo restore`
 
 If the next block is a `text` block without a comment, the command must print its lines too. "…" stands for any text.
 If a page links to `transact.py`, the folder has that file. If it saves a TypeScript file, the folder has esbuild.
@@ -69,9 +68,9 @@ def running(code, folder, environment):
 
 
 @pytest.fixture
-def programs():
-    with ExitStack() as server, ExitStack() as service:
-        yield {"server": server, "service": service}
+def server():
+    with ExitStack() as stack:
+        yield stack
 
 
 def has_typescript(page):
@@ -85,7 +84,7 @@ def pages_with_steps():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", pages_with_steps(), ids=name_of)
-def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs, capfd, request):
+def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, server, capfd, request):
     if has_typescript(page):
         (tmp_path / "node_modules").symlink_to(request.getfixturevalue("workspace") / "node_modules")
     environment = neutral_environment()
@@ -96,15 +95,12 @@ def test_the_steps_of_a_page_go_as_it_says(page, tmp_path, programs, capfd, requ
     for kind, what, code, shown in steps_of(page):
         url = environment.get("TRINAMO_URL")
         if kind == "starts":
-            programs[what].close()
-            port = f" --port {url.rpartition(':')[2] if url else 0}" if what == "server" else ""
-            line = programs[what].enter_context(running(code.strip() + port, tmp_path, environment))
-            if what == "server":
-                environment["TRINAMO_URL"] = READY.fullmatch(line)["url"]
+            server.close()
+            port = f" --port {url.rpartition(':')[2] if url else 0}"
+            line = server.enter_context(running(code.strip() + port, tmp_path, environment))
+            environment["TRINAMO_URL"] = READY.fullmatch(line)["url"]
             continue
         code = code.replace(DEFAULT_URL, url or DEFAULT_URL)
-        if "trinamo restore" in code:
-            programs["service"].close()
         if kind in ("file", "append to"):
             (tmp_path / what).parent.mkdir(parents=True, exist_ok=True)
             with (tmp_path / what).open("w" if kind == "file" else "a", encoding="utf-8") as file:

@@ -104,7 +104,7 @@ async def test_a_load_is_recorded_only_if_most_nodes_sync_it(autojump_clock, dir
     async with directory(nodes=3, durability=Durability.OS) as db:
         for node in db.cluster.nodes[:failing]:
             node.commit.sync = fail
-        refusal = pytest.raises(ValueError, match="the seeds could not be synced")
+        refusal = pytest.raises(ValueError, match="the initial items could not be synced")
         with refusal if expected is Load.BEGUN else nullcontext():
             await db.start(*SEEDED)
     assert loads() == [expected]

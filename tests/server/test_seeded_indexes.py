@@ -51,7 +51,7 @@ async def test_the_wait_has_a_limit_and_keeps_the_items(autojump_clock, capsys, 
     async with database() as db:
         held = HeldRequests(monkeypatch, ApplyIndexChanges)
         [note] = await load(db)
-        assert "after 60 seconds; those of table tab in us-east-1 may still lack seed items" in note
+        assert "after 60 seconds; those of table tab in us-east-1 may still lack initial items" in note
         assert note in capsys.readouterr().err
         held.release()
         assert await db.items("tab") == SEEDS

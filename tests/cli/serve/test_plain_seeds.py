@@ -69,7 +69,7 @@ def test_a_seed_beyond_the_limit_of_the_process_gets_one_line():
     dev = command("dev", "--port", "0", "--init", "tables.json", *SEED)
     limited = ["sh", "-c", 'ulimit -d 120000 && exec "$@"', "sh", *dev]
     [line] = subprocess.run(limited, capture_output=True, text=True, check=False).stderr.splitlines()
-    assert "pets.json: the seeds do not fit into memory" in line
+    assert "pets.json: the initial items do not fit into memory" in line
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems enlarge their swap")

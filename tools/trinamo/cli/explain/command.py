@@ -11,7 +11,7 @@ from trinamo.cli.common.examples import examples
 
 
 @click.command(
-    epilog=examples("trinamo explain race", "trinamo explain transact", "trinamo explain transact.mjs")
+    epilog=examples("trinamo explain race", "trinamo explain transact.py", "trinamo explain transact.mjs")
 )
 @click.argument("topic", required=False)
 def explain(topic: str | None) -> None:

@@ -28,5 +28,5 @@ def out_of_memory(files: Iterable[object]) -> ValueError:
     """Return the error for the files of seeds that have exhausted the memory."""
     names = ", ".join(dict.fromkeys(map(str, files)))
     return ValueError(
-        f"{names}: the seeds do not fit into memory: start with --data, and load them with `trinamo import`"
+        f"{names}: the initial items do not fit into memory: start with --data, and load them with `trinamo import`"
     )

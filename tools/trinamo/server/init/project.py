@@ -156,7 +156,7 @@ class ProjectLoad:
         elif table.items and recorded.seeds == _MIXED:
             self._tell_of_mixed_seeds(address, table)
         elif table.items and recorded.seeds != seeds:
-            line = f"the seeds of {self._title(address)} have changed since it was created"
+            line = f"the initial items of {self._title(address)} have changed since it was created"
             self._advise_reset(line, "loads them", table)
 
     async def _check_seeds_of_completion(self, address: TableAddress, table: InitialTable) -> None:
@@ -172,10 +172,10 @@ class ProjectLoad:
 
     def _tell_of_mixed_seeds(self, address: TableAddress, table: InitialTable) -> None:
         line = (
-            f"the seeds of {self._title(address)} have changed since its load was interrupted, "
+            f"the initial items of {self._title(address)} have changed since its load was interrupted, "
             "and it keeps the items that it had by then"
         )
-        self._advise_reset(line, "loads only the present seeds", table)
+        self._advise_reset(line, "loads only the present item files", table)
 
     def _advise_reset(self, reason: str, purpose: str, table: InitialTable) -> None:
         step = reset_advice(self.url, purpose) + ". If the server is in a container, run it there."

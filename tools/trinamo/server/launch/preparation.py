@@ -91,7 +91,7 @@ def _notes_on_functions(cluster: Cluster, loader: InitialLoader, tables: Sequenc
         if locate(TableAddress(there.account, there.region, table.name)) not in stored
     )
     lines = (
-        f"{spec.function_name} also receives the seed items of table {spec.table}, so leave its totals out of the seed"
+        f"{spec.function_name} also receives the initial items of table {spec.table}, so leave its totals out of the item files"
         for spec in cluster.config.triggers
         if spec.mapping.enabled and spec.table in names
     )
@@ -105,7 +105,7 @@ async def _sync_logs(cluster: Cluster) -> None:
     synced = [each for process in await everywhere(cluster, "sync logs") for each in process]
     if 2 * sum(synced) <= len(synced):
         raise ValueError(
-            f"the seeds could not be synced to {cluster.config.data}: check the disk, and start again"
+            f"the initial items could not be synced to {cluster.config.data}: check the disk, and start again"
         )
 
 

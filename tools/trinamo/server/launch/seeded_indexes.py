@@ -23,7 +23,7 @@ async def wait_for_seeded_indexes(cluster: LiveCluster, tables: Sequence[TableAd
         return []
     names = ", ".join(f"table {each.name} in {each.region}" for each in pending)
     return [
-        f"stopped waiting for GSIs after {WAIT_MAX_S:g} seconds; those of {names} may still lack seed items"
+        f"stopped waiting for GSIs after {WAIT_MAX_S:g} seconds; those of {names} may still lack initial items"
     ]
 
 

@@ -85,7 +85,7 @@ class _Stream:
 
 
 class Trigger:
-    """Reads the streams of one table, one after the other. Its checkpoints are stored under `name`."""
+    """Reads the streams of one table, one after the other. Its stream positions are stored under `name`."""
 
     def __init__(
         self,
