@@ -172,7 +172,7 @@ def environment() -> Iterator[str]:
     yield "# Environment variables"
     yield "```sh\nTRINAMO_URL=http://127.0.0.1:9000 trinamo table list\n```"
     yield listed(variables.SETTINGS)
-    yield "[Templates](../testing/templates.md) can read further variables, such as `TF_VAR_NAME`."
+    yield "[Templates](templates.md#terraform) can read further variables, such as `TF_VAR_NAME`."
     yield "## Variables that trinamo run sets"
     yield listed(variables.SET_BY_RUN)
     yield "## AWS's variables"
