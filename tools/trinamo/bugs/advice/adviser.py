@@ -1,4 +1,7 @@
-"""Shows each exchange to all rules, and collects their findings. Its memory is bounded."""
+"""Shows each exchange to all rules, and collects their findings. Its memory is bounded.
+
+A request that is too large to examine is counted in the member `large` of the report's JSON.
+"""
 
 import math
 from collections.abc import Iterable, Iterator

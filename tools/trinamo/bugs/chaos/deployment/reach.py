@@ -2,6 +2,9 @@
 
 The audit fills a `Reach` while it checks requests. The summary prints its `lines`: how many request sites were
 checked, and the one *remedy* that would check the most of the others.
+
+If the project has no template, the summary mentions the check only with pytest's `-v`, or if the user has chosen only
+its rules.
 """
 
 from collections import Counter

@@ -4,6 +4,9 @@ Web handlers turn errors into a status, and an invariant such as "at most one su
 
 A test may provoke such an error on purpose. It then lists the error in `expects`, or names it in its source, as an assertion
 does. `test_code` are the functions that have called `sim.together`.
+
+A table is also missing on purpose if the run has deleted it, or if the code that sends the request names that error. A general
+`except ClientError` is not enough, because it also hides a table that the test has forgotten.
 """
 
 import inspect

@@ -28,7 +28,7 @@ The world has these limits:
   in the first run, ends with that run.
 * `asyncio.get_event_loop()` creates a loop for a caller, as in a main thread. So it also succeeds for code that would have no
   loop in production.
-* C code that reads the system's clock keeps real time.
+* C code that reads the system's clock keeps real time. uvloop waits in C, so it stops the run.
 * Python cannot end a thread that is blocked in C. Such a thread ends when its call returns, and does not delay the exit.
 * Ctrl-C takes effect when the driver next waits, so a thread that spins delays it by up to 10 seconds.
 * The wrappers that keep time-machine from overwriting the patches stay for the life of the process.

@@ -1,4 +1,8 @@
-"""The virtual time of a world."""
+"""The virtual time of a world. It passes only while all threads wait.
+
+Each reading of the clock by the user's code adds a microsecond, so no two readings are equal. Readings by Python and the SDKs
+add nothing, because their number depends on caches.
+"""
 
 from typing import Final
 
