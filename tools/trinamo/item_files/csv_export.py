@@ -8,7 +8,7 @@ import csv
 import io
 from collections.abc import Iterable
 from contextlib import suppress
-from typing import IO
+from typing import IO, Final
 
 from trinamo.base.text import printable
 from trinamo.formats.errors import FileError, InvalidFile
@@ -104,7 +104,7 @@ def _header_line(cells: list[str], delimiter: str, is_marked: bool = False) -> s
     """A marked header has a form that no earlier release wrote. See `Header.may_be_old`."""
     line = io.StringIO()
     padded = any(cell != cell.strip() for cell in cells)  # a reader trims names that are not in quotes
-    quoting = csv.QUOTE_ALL if padded or is_marked else csv.QUOTE_MINIMAL
+    quoting: Final = csv.QUOTE_ALL if padded or is_marked else csv.QUOTE_MINIMAL
     end = "\n" if padded and is_marked else "\r\n"
     csv.writer(line, delimiter=delimiter, quoting=quoting, lineterminator=end).writerow(cells)
     return line.getvalue()
