@@ -123,6 +123,12 @@ def test_different_rows_of_a_file_with_one_key_are_an_error(name, text, tmp_path
         loaded(tmp_path, files)
 
 
+def test_the_error_counts_all_repeated_keys(tmp_path):
+    files = {"table.json": TABLE, "b.csv": "isbn,title\n1,a\n2,a\n3,a\n1,b\n2,b\n2,c\n3,a\n"}
+    with pytest.raises(ValueError, match=r'\(isbn = "1"\).*; 2 keys have this problem'):
+        loaded(tmp_path, files)
+
+
 def test_equal_rows_pass_and_a_later_file_overrides_an_earlier_one(tmp_path, capsys):
     files = {"table.json": {"tables": [TABLE], "items": {"books": [MAPS, OTHER, MAPS]}}}
     assert loaded(tmp_path, files) == [MAPS, OTHER]
