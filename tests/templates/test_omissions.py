@@ -241,8 +241,9 @@ def test_serverless_prefers_the_environment_file_of_the_stage(tmp_path):
     assert (project.names(), project.names(stage="test")) == (["dev-all"], ["all-test"])
 
 
-def test_a_misspelled_type_of_table_and_a_region_that_is_none_are_named(tmp_path):
-    resources = {"Books": resource("books"), "Maps": {**resource("maps"), "Type": "AWS::DynamoDb::Table"}}
+@pytest.mark.parametrize("kind", ["AWS::DynamoDb::Table", "AWS:DynamoDB::Table", "AWS::Dynamo::Table"])
+def test_a_misspelled_type_of_table_and_a_region_that_is_none_are_named(tmp_path, kind):
+    resources = {"Books": resource("books"), "Maps": {**resource("maps"), "Type": kind}}
     notes = Project(tmp_path, {"t.json": {"Resources": resources}}).read(**{"AWS::Region": "EU West"}).notes
     assert notes[0].endswith("Trinamo does not evaluate this resource type; this part is left out")
     assert notes[1:] == ["'EU West' is not a valid Region name; it is left out"]

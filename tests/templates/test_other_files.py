@@ -91,7 +91,7 @@ def test_a_named_table_without_a_key_is_left_to_create_table(tmp_path):
 
 def test_the_note_has_no_advice_for_a_template(tmp_path):
     assert Project(tmp_path, {"books.json": BOOKS, "job.yaml": JOB}).read(".").notes == [
-        "job.yaml: this file cannot be read as a template, and mentions no table or items; this part is left out"
+        "job.yaml: this file cannot be read as a template, and seems to belong to another tool; this part is left out"
     ]
 
 

@@ -46,7 +46,7 @@ __all__ = ["Node", "Template", "read_stack", "table_request", "variables_of"]
 
 _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::SecretsManager")
 _MAY_MAKE_TABLES: Final = re.compile(
-    r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS::DynamoDB::.*)|\{.*", re.DOTALL
+    r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS:+Dynamo.*)|\{.*", re.DOTALL
 )  # the last: a function
 _MAY_MATTER: Final = re.compile(
     r"DynamoDB|SimpleTable|::Stack\b|::Application|::MODULE|::Include|EventSourceMapping"
