@@ -38,6 +38,20 @@ def test_text_beside_stored_numbers_is_refused_and_both_remedies_work(options, r
     assert stored()[0] == {"sku": {"S": "new"}, **values}
 
 
+def test_a_column_that_has_the_stored_type_gets_no_advice():
+    store({"zip": "01067"})
+    ended = run_in_process("import", "goods", write("new.csv", "sku,zip,left\nnew,89073,4\n"))
+    assert re.findall(r"--types (\S+)", ended.stderr) == ["left=N"]
+
+
+def test_a_number_of_the_console_becomes_text_without_its_apostrophe():
+    store({"size": "XL"})
+    path = write("new.csv", "sku,size\nnew,'-3\n")
+    flags = re.search(r"to convert the cells, add (.+) or,", error_of("import", "goods", path, status=1))[1]
+    assert run_in_process("import", "goods", path, *flags.split()).status == 0
+    assert stored()[0]["size"] == {"S": "-3"}
+
+
 def test_a_type_in_the_header_is_compared_too():
     store({"zip": "01067"})
     message = error_of("import", "goods", write("new.csv", "sku (S),zip (N)\nnew,89073\n"), status=1)

@@ -61,7 +61,7 @@ class ColumnTypes:
     unconfirmed: set[str] = attrs.field(factory=set, init=False)
     """The columns that have a value, and whose type neither `--types` nor TTL gives."""
     _likely: dict[str, str] = attrs.field(factory=dict, init=False)
-    _marked: set[str] = attrs.field(factory=set, init=False)
+    marked: set[str] = attrs.field(factory=set, init=False)
     """The columns with a cell that only the console writes. Any JSON text may be `[]`."""
 
     def observe(self, column: str, cells: Sequence[str]) -> None:
@@ -76,13 +76,13 @@ class ColumnTypes:
                 if likely == "S":
                     return
             if cell[0] == "'" or (code in _DOCUMENTS and cell not in ("[]", "{}")):
-                self._marked.add(column)
+                self.marked.add(column)
 
     def settle(self, key: Collection[str], doubtful: Collection[str]) -> None:
         """Declare the types that are certain, after the last cell. A key or a doubtful number gets no suggestion."""
         for at, (column, _) in enumerate(self.declared):
             code = self._likely.get(column)
-            if column in self._marked and (code == "N" or (code in _DOCUMENTS and column not in key)):
+            if column in self.marked and (code == "N" or (code in _DOCUMENTS and column not in key)):
                 self.declared[at] = column, self._likely.pop(column)
             elif code is not None and (column in key or column in doubtful or code == BY_CELL):
                 self._likely[column] = "S"
@@ -96,11 +96,12 @@ class ColumnTypes:
         self,
         name_for: Callable[[str, str], str | None],
         spell: Callable[[Mapping[str, str]], str] = types_flag,
+        settled: Collection[str] = (),
     ) -> Iterator[str]:
         """Yield the advice. `name_for` returns how `--types` can give a column a type without harm to other files."""
         types, disputed = {}, []
         for column, code in self._likely.items():
-            if code == "S":
+            if code == "S" or column in settled:
                 continue
             name = name_for(column, code)
             if name is None:

@@ -1,7 +1,7 @@
 """Reads whatever a path holds: finds the files in a directory, and the format of each."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from pathlib import Path
 from typing import IO, Final
@@ -77,13 +77,16 @@ def read_path(
                 f"{'stdin' if str(path) == '-' else path} has no column {unescaped(name)!r}; the columns are {listed(columns)}"
             )
 
+
+def type_advice(seen: Sequence[ColumnTypes], stored: Collection[str]) -> Iterator[str]:
+    """Yield the notes on columns that look like other types, except for those whose type is already `stored`."""
+
     @cache
     def name_for(column: str, code: str) -> str | None:
         return column if all(each.allows(column, code) for each in seen) else None
 
     for each in seen:  # the strings are stored, so the flag needs --replace
-        for note in each.notes(name_for, lambda types: f"--replace {types_flag(types)}"):
-            options.warn(note)
+        yield from each.notes(name_for, lambda types: f"--replace {types_flag(types)}", stored)
 
 
 def read_file(
