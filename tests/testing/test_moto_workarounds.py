@@ -46,22 +46,6 @@ def test_boats(monkeypatch, patch):
         assert asyncio.run(use())["LastEvaluatedKey"] == {"id": {"S": "a"}}  # moto has no cursor here
 """
 
-OWN_RESET = {
-    "moto/__init__.py": "__version__ = '3.1.0'",
-    "moto/dynamodb/models.py": "class DynamoDBBackend:\n    def reset(self): ...",
-    "test_boats.py": """
-import boto3
-from moto.dynamodb.models import DynamoDBBackend
-from tables import names, table
-
-def test_boats():
-    client = boto3.client("dynamodb", "eu-north-1")
-    client.create_table(**table("boats"))
-    DynamoDBBackend().reset()
-    assert names(client) == []
-""",
-}
-
 
 def test_aiobotocore_works_after_it_was_patched_for_the_responses_of_moto(tmp_path):
     write(tmp_path, {"test_boats.py": ADAPTED})
@@ -69,7 +53,10 @@ def test_aiobotocore_works_after_it_was_patched_for_the_responses_of_moto(tmp_pa
     assert "\n4 passed" in output, output
 
 
-def test_tables_end_with_a_backend_that_has_its_own_reset(tmp_path):
-    write(tmp_path, OWN_RESET)
-    output = pytest_run(tmp_path, "--trinamo")
-    assert "\n1 passed" in output, output
+def test_moto_3_gets_a_warning_with_the_oldest_supported_version(tmp_path):
+    files = {
+        "moto/__init__.py": "__version__ = '3.1.0'",
+        "test_boats.py": "import moto\ndef test_boats(): ...",
+    }
+    write(tmp_path, files)
+    assert "does not support moto 3.1.0: install moto 4.2 or later" in pytest_run(tmp_path, "--trinamo")
