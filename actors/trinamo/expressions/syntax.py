@@ -37,16 +37,16 @@ class FunctionCall:
     """A function call, which is a condition or an operand."""
 
     function: str
-    arguments: tuple[Operand, ...]
+    arguments: "tuple[Operand, ...]"
 
 
 @frozen
 class Sum:
     """`left + right` or `left - right`, in updates only."""
 
-    left: Operand
+    left: "Operand"
     operator: Literal["+", "-"]
-    right: Operand
+    right: "Operand"
 
 
 Operand = Path | Value | FunctionCall | Sum  # no `type` statement, because isinstance gets it
@@ -74,17 +74,17 @@ class In:
 
 @frozen
 class Not:
-    term: ConditionTree
+    term: "ConditionTree"
 
 
 @frozen
 class And:
-    terms: tuple[ConditionTree, ...]
+    terms: "tuple[ConditionTree, ...]"
 
 
 @frozen
 class Or:
-    terms: tuple[ConditionTree, ...]
+    terms: "tuple[ConditionTree, ...]"
 
 
 ConditionTree = (

@@ -15,7 +15,7 @@ class Origin:
     host: str
     port: int
     tls: bool
-    proxy: Proxy | None = None
+    proxy: "Proxy | None" = None
     ca_bundle: str | None = None
 
     @classmethod

@@ -143,7 +143,7 @@ class Subjects:
     warning: str = attrs.field(default="", init=False)
     """The first warning that an adapter has sent."""
     _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
-    _numbers: count[int] = attrs.field(factory=lambda: count(1), init=False)
+    _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
 
     async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         """Give a request of a repeat to its session. Record any other request, once no examination is in progress."""

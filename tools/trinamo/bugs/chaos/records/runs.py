@@ -94,7 +94,7 @@ class Request:
     """The TTL attribute of its first table."""
     disturbance: str = ""
     """What a behavior did to it, in a few words."""
-    missed: Request | Sender | None = None
+    missed: "Request | Sender | None" = None
     """The write that a stale read has missed: a request of this run, or the sender of an earlier request."""
 
     @property

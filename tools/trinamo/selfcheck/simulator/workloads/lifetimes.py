@@ -19,7 +19,7 @@ class Lifetime:
     removal_sent: int | None = None
     """The first request that may have deleted it."""
     removal_answered: int | None = None
-    changes: list[Change] = attrs.Factory(list)
+    changes: "list[Change]" = attrs.Factory(list)
     """Each adds one to its count, which begins at 0."""
 
     def removed(self, sent: int, answered: int | None) -> None:

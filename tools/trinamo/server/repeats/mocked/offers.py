@@ -47,7 +47,7 @@ class MockedOffers:
     _nursery: trio.Nursery
     _before_allowed_effects: Collection[str] = ()
     _replays: dict[str, MockedExamination] = attrs.field(factory=dict, init=False)
-    _numbers: count[int] = attrs.field(factory=count, init=False)
+    _numbers: "count[int]" = attrs.field(factory=count, init=False)
 
     def offer(self, given: list[Any], offer: Offer) -> str | None:
         """Return the id of the call's subject, or None if it needs no repeat.

@@ -48,7 +48,7 @@ class QueueHistory:
     queue: str
     elements: dict[str, Element] = attrs.Factory(dict)
     """By sort key."""
-    results: list[QueryResult] = attrs.Factory(list)
+    results: "list[QueryResult]" = attrs.Factory(list)
     in_vain: list[tuple[str, int, int]] = attrs.Factory(list)
     """Keys whose delete failed, with the moments of the request and its answer."""
 

@@ -35,7 +35,7 @@ class Generation:
     name: str
     table_id: str
     begun: tuple[int, int]
-    snapshot: Snapshot | None = None
+    snapshot: "Snapshot | None" = None
     """The snapshot from which it was restored."""
     ended: tuple[int, int] | None = None
     expires: bool = False
