@@ -18,7 +18,7 @@ class OwnReads:
         self._start = client_reads.present()
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[Any]) -> Any:
+    def pytest_fixture_setup(self, fixturedef: "pytest.FixtureDef[Any]") -> Any:
         yield
         if fixturedef.scope != "function":
             self._start = client_reads.present()

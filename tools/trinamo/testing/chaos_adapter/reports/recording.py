@@ -8,7 +8,7 @@ import pytest
 
 
 class _Notice:
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+    def pytest_terminal_summary(self, terminalreporter: "pytest.TerminalReporter") -> None:
         terminalreporter.line("The tests ran without pytest-xdist, because a baseline needs the whole suite.")
 
 
