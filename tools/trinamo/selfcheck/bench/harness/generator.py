@@ -87,7 +87,7 @@ class Connections:
     requests: Iterator[bytes]
     body_size_min: int
     # Named only when it is used: `trinamo --help` imports this module, also on systems without epoll.
-    poll: select.epoll = attrs.field(factory=lambda: select.epoll())
+    poll: "select.epoll" = attrs.field(factory=lambda: select.epoll())
     sockets: dict[int, socket.socket] = attrs.field(factory=dict)
     free: deque[int] = attrs.field(factory=deque)
     sent: dict[int, float] = attrs.field(factory=dict)
