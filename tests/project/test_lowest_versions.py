@@ -52,6 +52,16 @@ def test_help_of_every_command(capsys):
     assert "The number of nodes in a new cluster. [default: 3]" in " ".join(capsys.readouterr().out.split())
     assert run(["no-such-command"]) == 2
 
+def test_every_module():  # attrs 23.2 evaluates the annotations of fields, so a forward reference needs quotes
+    import importlib, pathlib, trinamo
+    for root in map(pathlib.Path, trinamo.__path__):
+        for path in root.rglob("*.py"):
+            name = ".".join(path.relative_to(root.parent).with_suffix("").parts).removesuffix(".__init__")
+            try:
+                importlib.import_module(name.removesuffix(".__main__"))
+            except ModuleNotFoundError as error:  # of an optional library
+                assert not error.name.startswith("trinamo")
+
 def test_logging(capsys):
     from trinamo.base.log import Logger
     Logger("trinamo.test").bind(node="n1").error("task failed", exc_info=KeyError("cause"))
@@ -134,7 +144,7 @@ def test_the_plugin_the_server_and_the_commands_run_with_the_lowest_versions(tmp
     printed = run(
         python, "-m", "pytest", "-q", "-p", "trinamo.testing.plugin", "--dynamodb-usage", folder=project
     )
-    assert "4 passed" in printed
+    assert "5 passed" in printed
     assert "test_orders.py::test_fixture" in printed
     (tmp_path / "test_moto.py").write_text(MOTO_TEST)
     switched = "-p", "trinamo.testing.plugin", "--trinamo", "test_moto.py"
