@@ -110,15 +110,58 @@ def test_an_item_that_gains_an_attribute_between_its_check_and_its_write_is_put_
     browser.wait_for("this item was changed in the meantime")
 
 
+def edit(user, id_):
+    user.visit(query=f"&pk={id_}")
+    user.click_row(id_)
+    user.browser.wait_for("Item in orders")
+
+
+def test_a_conflict_contains_the_last_of_many_changes_to_a_list(browser, user):
+    add(user, "k01", {"log": {"L": [{"N": str(n)} for n in range(30)]}})
+    edit(user, "k01")
+    add(user, "k01", {"log": {"L": [*({"N": str(n)} for n in range(1, 30)), {"S": "refunded"}]}})
+    browser.click("Save")
+    browser.wait_for("Overwrite")
+    assert "refunded" in browser.script("return document.querySelector('.conflict').textContent")
+
+
+def test_a_second_conflict_shows_all_changes_since_the_item_was_opened(browser, user):
+    edit(user, "k01")
+    add(user, "k01", {"n": {"N": "100"}} | PAID)
+    browser.click("Save")
+    browser.wait_for("Overwrite")
+    add(user, "k01", {"n": {"N": "200"}})
+    browser.click("Overwrite")
+    browser.wait_for("200")
+    changes = browser.script(
+        "return [...document.querySelectorAll('.conflict tr')].map((row) => row.innerText)"
+    )
+    assert sorted(each.split() for each in changes[1:]) == [["n", "0", "200"], ["paidAt", "(none)", "today"]]
+    user.check()
+
+
+def test_an_item_that_was_deleted_during_an_edit_can_be_created_again(browser, user):
+    edit(user, "k01")
+    user.clients[HOME].delete_item(TableName="orders", Key={"id": {"S": "k01"}})
+    browser.click("Save")
+    browser.wait_for("Not saved")
+    assert "click Duplicate" in user.dialog_text()
+    browser.click("Duplicate")
+    browser.click("Create")
+    browser.wait_for("Item created.")
+    user.check()
+
+
 @pytest.mark.parametrize("value", [f'{{"N": {DIGITS}}}', f'{{"L": [{{"N": 0.{DIGITS}}}]}}'], ids=["N", "L"])
 def test_no_change_of_notation_rounds_a_number(browser, user, value):
     user.visit()
     browser.click("New item")
     browser.click("DynamoDB JSON")
-    browser.write("Item", f'{{"id": {{"S": "new 1"}}, "n": {value}}}')
+    browser.write("Item", f'{{"id": {{"S": "new 1"}},\n"n": {value}}}')
     browser.click("DynamoDB JSON")
     assert DIGITS in browser.script("return document.querySelector('dialog textarea').value")
     browser.wait_for("needs quotes")
+    assert "in line 2" in browser.script("return document.body.innerText")
     browser.write("Item", f'{{"id": {{"S": "new 1"}}, "n": {{"N": "{DIGITS}"}}}}')
     for _ in range(3):
         browser.click("DynamoDB JSON")

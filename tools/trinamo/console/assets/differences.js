@@ -6,10 +6,10 @@ import { attributeOf, same, tree, typeOf } from "./values.js";
 
 const PATHS_MAX = 10; // of one attribute
 
-// Returns [path, before, after] for the innermost parts of an attribute that differ, and how many `more` there are.
+// Returns [path, before, after] for the innermost parts of an attribute that differ, or for the whole attribute if there are many.
 export function differences(name, before, after) {
-  const all = differingParts(name, before, after);
-  return { parts: all.slice(0, PATHS_MAX), more: Math.max(0, all.length - PATHS_MAX) };
+  const parts = differingParts(name, before, after);
+  return parts.length > PATHS_MAX ? [[name, before, after]] : parts;
 }
 
 function differingParts(path, a, b) {

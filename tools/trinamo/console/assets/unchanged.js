@@ -3,7 +3,7 @@
 // No condition says "and no other attributes". So the item is compared first, the write has a condition on its attributes, and what
 // it replaced is compared once more. If that had gained an attribute in between, it is put back.
 
-import { count, h, table } from "./dom.js";
+import { h, table } from "./dom.js";
 import { call } from "./api.js";
 import { contrasted, differences } from "./differences.js";
 import { notice } from "./notices.js";
@@ -83,12 +83,8 @@ const differing = (a, b) => Object.keys({ ...a, ...b }).filter((name) => !same(a
 // A table of the attributes that differ. `then` is the title for those that were `seen`.
 export function differenceTable(then, seen, stored) {
   const cell = (path, value, other) => h("td", value ? contrasted(path, value, other) : h("span.faint", "(none)"));
-  const rows = differing(seen, stored).map((name) => {
-    const { parts, more } = differences(name, attributeOf(seen, name), attributeOf(stored, name));
-    return [
-      parts.map(([path, before, after]) => h("tr", h("th", path), cell(path, before, after), cell(path, after, before))),
-      more > 0 && h("tr", h("th", name), h("td.faint", { colspan: 2 }, count(more, "more change"))),
-    ];
-  });
+  const rows = differing(seen, stored)
+    .flatMap((name) => differences(name, attributeOf(seen, name), attributeOf(stored, name)))
+    .map(([path, before, after]) => h("tr", h("th", path), cell(path, before, after), cell(path, after, before)));
   return table("table", ["Attribute", then, "Stored now"], rows);
 }

@@ -201,9 +201,10 @@ const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 // DynamoDB JSON has no bare numbers, and JSON.parse would round them.
 export function fromTypedText(written) {
   const item = parseJson(written);
-  const number = written.match(STRING_OR_NUMBER)?.find((token) => token[0] !== '"');
-  if (number) throw new Error(`In DynamoDB JSON, a number needs quotes and a type: {"N": "${number}"}.`);
-  return item;
+  const number = [...written.matchAll(STRING_OR_NUMBER)].find(([token]) => token[0] !== '"');
+  if (!number) return item;
+  const line = written.slice(0, number.index).split("\n").length;
+  throw new Error(`In DynamoDB JSON, the number in line ${line} needs quotes and a type: {"N": "${number[0]}"}.`);
 }
 
 export function fromPlainText(written) {
