@@ -53,6 +53,26 @@ def test_the_history_shows_changes_of_a_type_and_deep_in_a_map(browser, server, 
     assert sorted(browser.script(_TEXTS, ".differs")) == ["address.d[0] old → new", "n 5 (N) → 5 (S)"]
 
 
+def test_a_narrow_history_says_that_an_item_was_deleted(browser, server, user):
+    user.clients[HOME].update_continuous_backups(TableName="orders", **RECOVERY)
+    server.change("clock", advance="1h")
+    user.clients[HOME].delete_item(TableName="orders", Key={"id": {"S": "k01"}})
+    user.visit(part="history")
+    with browser.narrowed(800, 600):
+        browser.wait_until("return document.querySelector('.version .tag')")
+        assert "deleted since" in browser.script(_TEXTS, ".version")[0]
+
+
+def test_a_deleted_row_does_not_count_as_scanned(browser, user):
+    user.visit()
+    user.click_row(user.first_id())
+    browser.wait_for("Item in orders")
+    browser.click("Delete")
+    browser.click("Delete")
+    browser.wait_for(f"{len(IDS) - 1} items\n")
+    assert "scanned" not in browser.script("return document.body.innerText")
+
+
 def test_the_error_of_a_long_dialog_is_in_view(browser, user):
     key = [{"AttributeName": "origin", "KeyType": "HASH"}]
     indexes = [
