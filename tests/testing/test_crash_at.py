@@ -212,9 +212,10 @@ def test_one_table_in_two_partitions(dynamodb_faults):
         fill("shelf")
     assert fault.crashed == "n1"
 
-async def test_virtual_time(dynamodb, autojump_clock):
-    for _ in range(100):
-        await dynamodb.table("shelf").put({"id": "a"})
+async def test_virtual_time(dynamodb, dynamodb_faults, autojump_clock):
+    # Otherwise the cluster's thread may respond before this one waits.
+    dynamodb_faults.delay(ms=20_000, operation="PutItem")
+    await dynamodb.table("shelf").put({"id": "a"})
 """
 NOTICE = 'crash_at("transaction_prepared") never fired in test_a.py::test_misses. It needs a transaction that'
 
