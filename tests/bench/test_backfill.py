@@ -10,6 +10,7 @@ from toolchains import needs
 from trinamo.selfcheck.bench.benchmarks import backfill
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @needs("node")
 def test_each_way_changes_every_item(capsys):

@@ -8,6 +8,7 @@ from rich.console import Console
 from trinamo.selfcheck.bench.benchmarks import backups, large
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_a_table_is_copied_in_every_way(capsys):
     found = backups.measure(510, large.Plan(connections=2, seconds=0.02, rounds=1), lambda _: None)

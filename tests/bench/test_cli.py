@@ -9,7 +9,6 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 
-from bench.changes import soak_unless_changed
 from trinamo.cli.common.control import control_request
 from trinamo.selfcheck.bench import report
 from trinamo.selfcheck.bench.benchmarks import memory, project, stages, suites
@@ -47,7 +46,7 @@ def test_peers_that_are_not_installed_are_skipped(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("without_wrk")
-@soak_unless_changed
+@pytest.mark.soak
 def test_two_checkouts_are_compared(tmp_path: Path) -> None:
     other = tmp_path / "older"
     other.symlink_to(Path(__file__).parents[2])
@@ -59,7 +58,7 @@ def test_two_checkouts_are_compared(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("without_wrk")
-@soak_unless_changed
+@pytest.mark.soak
 def test_queries_are_compared_across_numbers_of_items() -> None:
     short = ["query", "--items", "20,200", "--seconds", "0.1", "--rounds", "1"]
     result = CliRunner().invoke(bench, [*short, "--json"])
@@ -108,7 +107,7 @@ def test_a_workload_is_measured_and_checked() -> None:
     assert "workload register" in shown.stdout
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suites, "TESTS", 3)
     monkeypatch.setattr(suites, "STARTS", 4)
@@ -133,7 +132,7 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     assert all(milliseconds > 0 for milliseconds in found["declared"].values())
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_a_large_project_is_measured_beside_moto(monkeypatch: pytest.MonkeyPatch) -> None:
     for name, size in {"FILES": 3, "TESTS_PER_FILE": 2, "TABLES": 2, "JOBS": 50, "QUERIES": 10}.items():
         monkeypatch.setattr(project, name, size)
@@ -169,7 +168,7 @@ def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:
     assert "CPU time of that suite 4,000 10,000 0.40" in lines
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_every_client_runs_the_same_program() -> None:
     result = CliRunner().invoke(bench, ["client", "--operations", "20", "--rounds", "1", "--json"])
     assert result.exit_code == 0, result.output
@@ -235,7 +234,7 @@ def test_numbers_of_replicas_are_compared() -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
-@soak_unless_changed
+@pytest.mark.soak
 def test_node_processes_are_measured_one_by_one(monkeypatch):
     monkeypatch.setattr("trinamo.selfcheck.bench.benchmarks.nodes.PROCESSES", (3,))
     result = CliRunner().invoke(
@@ -270,7 +269,7 @@ def test_a_plot_that_cannot_be_written_is_refused_before_the_measurement(file: s
     assert CliRunner().invoke(bench, ["latency", "--plot", file]).exit_code == 2
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_sandboxes_measures_a_file_and_both_resets(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("trinamo.selfcheck.bench.benchmarks.sandboxes.ITEMS", 2)
     result = CliRunner().invoke(bench, ["sandboxes", "--others", "2", "--rounds", "1", "--json"])

@@ -15,6 +15,7 @@ from trinamo.selfcheck.bench.harness.client_worker import STEPS
 ROOT = Path(__file__).resolve().parents[2]
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_every_checkout_is_measured_and_missing_peers_are_named(tmp_path):
     arguments = ["client-cpu", "--turns", "1", "--also", str(ROOT), "--cache", str(tmp_path), "--json"]

@@ -11,6 +11,7 @@ from trinamo.selfcheck.bench.cli import bench
 SHORT = ["feed", "--items", "200", "--connections", "2", "--seconds", "0.2", "--rounds", "1"]
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_index_and_stream_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,7 +9,6 @@ from statistics import median
 import click
 import pytest
 
-from bench.changes import soak_unless_figures_changed
 from figures import run
 from figures.readme import README_ROWS, with_rows
 from figures.tables import BENCHMARKS, DURABLE, PORTABLE, Benchmark
@@ -205,7 +204,7 @@ def test_uncommitted_source_is_not_measured(tmp_path):
         run.measured_commit(tmp_path)
 
 
-@soak_unless_figures_changed
+@pytest.mark.soak
 def test_a_result_is_reused_only_under_the_same_conditions(tmp_path):
     benchmark = Benchmark("forwarding --requests 5", str)
     first = run.measure(benchmark, tmp_path, "one commit")

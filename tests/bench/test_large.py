@@ -19,6 +19,7 @@ def test_a_table_is_measured_at_the_powers_of_ten_that_it_has_not_passed() -> No
     assert large.sizes(10**7, 10**7) == [10**7]
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_a_table_is_loaded_compared_and_scanned_after_a_restart(capsys: pytest.CaptureFixture[str]) -> None:
     found = large.measure(1_030, None, SHORT, lambda _: None)

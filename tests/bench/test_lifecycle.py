@@ -16,6 +16,7 @@ def test_a_start_is_measured() -> None:
     assert 0 < ready < first_put
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_every_operation_is_measured_without_errors(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,6 @@ from contextlib import ExitStack, closing
 import pytest
 from click.testing import CliRunner
 
-from bench.changes import soak_unless_changed
 from figures.tables import BENCHMARKS
 from trinamo.lsm import rocks
 from trinamo.selfcheck.bench.cli import bench
@@ -51,7 +50,7 @@ def test_the_bare_server_writes_three_rows_of_each_trade_to_each_store():
 
 
 @pytest.mark.usefixtures("without_wrk")
-@soak_unless_changed
+@pytest.mark.soak
 def test_each_round_has_its_share_of_the_limit():
     result = CliRunner().invoke(bench, [*SHORT, "--connections", "2", "--rounds", "2", "--json"])
     assert result.exit_code == 0, result.output
@@ -68,7 +67,7 @@ def test_each_round_has_its_share_of_the_limit():
     [("sys.modules['rocksdict'] = None", "rocksdict"), ("import select; del select.epoll", "epoll")],
     ids=["rocksdict", "epoll"],
 )
-@soak_unless_changed
+@pytest.mark.soak
 def test_a_missing_requirement_is_named_in_one_line(removal, missing):
     # Trio is imported first, because it needs epoll on Linux.
     program = f"import sys, trio; {removal}; from trinamo.selfcheck.bench.cli import bench; bench({SHORT})"

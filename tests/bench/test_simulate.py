@@ -8,6 +8,7 @@ from click.testing import CliRunner
 from trinamo.selfcheck.bench.cli import bench
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_each_client_is_measured_on_one_and_three_nodes():
     result = CliRunner().invoke(bench, ["simulate", "--runs", "3", "--rounds", "1", "--json"])

@@ -6,7 +6,6 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 
-from bench.changes import soak_unless_changed
 from figures.tables import BENCHMARKS
 from trinamo.selfcheck.bench import report
 from trinamo.selfcheck.bench.benchmarks import seeded, suites
@@ -20,14 +19,14 @@ def test_plugins(pytestconfig):
 
 
 @pytest.mark.parametrize(("system", "packages"), [("--trinamo", ["anyio", "trinamo"]), ("moto", [])])
-@soak_unless_changed
+@pytest.mark.soak
 def test_a_run_loads_the_plugins_that_its_system_installs(system, packages, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.setattr(suites, "_SUITE", SUITE_THAT_CHECKS_PLUGINS.format(packages))
     assert suites._time_suite(system, None, 1)["wall"] > 0
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_further_tests_are_timed_for_each_number_of_tables(monkeypatch):
     for name in ("WARMUP_TESTS", "FURTHER_TESTS", "TABLES", "REPETITIONS", "RUNS_PER_ROUND"):
         monkeypatch.setattr(suites, name, 1)
@@ -41,7 +40,7 @@ def test_further_tests_are_timed_for_each_number_of_tables(monkeypatch):
     assert "| Each further test with 2 tables |" in BENCHMARKS["testing"].render(found)
 
 
-@soak_unless_changed
+@pytest.mark.soak
 def test_the_reset_of_a_seeded_table_is_measured_beside_moto(monkeypatch):
     monkeypatch.setattr(seeded, "SEEDS", 30)
     monkeypatch.setattr(seeded, "TESTS", 1)

@@ -9,6 +9,7 @@ from toolchains import needs
 from trinamo.selfcheck.bench.cli import bench
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @needs("node")
 def test_both_handlers_are_measured():

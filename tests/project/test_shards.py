@@ -24,6 +24,7 @@ def files_of(tests):
     return {test.partition("::")[0] for test in tests}
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_the_shards_have_each_test_once_and_share_no_file():
     first, second = collected("--shard", "1/2"), collected("--shard", "2/2")

@@ -125,6 +125,7 @@ def test_nodes_stay_linearizable_under_splits_kills_stops_and_cuts(
     run.assert_linearizable()
 
 
+@pytest.mark.soak
 def test_the_checker_rejects_stale_reads(program, stack, tmp_path):
     run = Run(stack, Machines(tmp_path, ca=None))
     run.nodes["n1"].change("faults", verb="stale_reads", lag_ms=200)

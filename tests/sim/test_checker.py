@@ -229,6 +229,7 @@ def test_histories_of_a_register_are_linearizable(seed: int) -> None:
     assert check_key("k", history.operations) is None
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_a_wrong_read_among_many_is_found() -> None:
     caught = 0

@@ -79,6 +79,7 @@ def test_one_of_many_fails() -> None:
     assert result.output.count("reproduce: ") == 2
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_processes_find_the_same() -> None:
     every = [RunSettings(seed, chaos_s=1.0, workload="counter") for seed in range(3)]
@@ -103,6 +104,7 @@ def test_what_cannot_be_run(arguments: tuple[str, ...], complaint: str) -> None:
     assert complaint in result.output
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_a_seed_is_run_twice() -> None:
     result = run("--seeds", "0..2", "--twice", "1", "--workload", "counter")
@@ -110,6 +112,7 @@ def test_a_seed_is_run_twice() -> None:
     assert "run twice: 2, of which 0 differ" in result.output
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     """A network that draws other random numbers here than in another process."""
@@ -125,6 +128,7 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     assert re.fullmatch(r"event \d+ is '.*', and under PYTHONHASHSEED=\d+ '.*'", difference)
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 def test_a_failure_shrinks() -> None:
     """The requests before and after the faults suffice to find this bug, so all clients can be left out."""

@@ -8,6 +8,7 @@ from sim.planted.bug import DoesNotFit
 from sim.planted.scenarios import Directed
 
 each_bug = pytest.mark.parametrize("bug", PLANTED.values(), ids=PLANTED)
+SIMULATED = [name for name, bug in PLANTED.items() if not isinstance(bug.scenario, Directed)]
 
 
 @each_bug
@@ -16,6 +17,7 @@ def test_a_planted_bug_fits_the_code_and_its_scenario(bug):
         bug.scenario.check_fit()
 
 
+@pytest.mark.soak_cases(*SIMULATED)
 @pytest.mark.slow
 @each_bug
 def test_a_planted_bug_is_found_for_its_own_reason(bug):

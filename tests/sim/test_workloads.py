@@ -292,17 +292,7 @@ LIES: dict[str, Sequence[Lie]] = {
 }
 
 
-@pytest.mark.soak_cases(
-    "blackout: A stream tells none of its records.",
-    "blackout: An index lacks an item.",
-    "index: A read of many shows what nobody wrote.",
-    "query: A read of many shows what nobody wrote.",
-    "regions: A stream tells none of its records.",
-    "regions: An index lacks an item.",
-    "stock: An index lacks an item.",
-    "stream: A stream tells one record twice.",
-    "stream: A stream tells two records in the wrong order.",
-)
+@pytest.mark.soak
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("workload", "lie"),
