@@ -53,6 +53,7 @@ def runs(workspace):
     return outcome(workspace, status=0), chaos, findings
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_a_case_has_its_verdict(runs, case):
     check(case, *runs)

@@ -27,6 +27,7 @@ def is_killed(data, moment, request, **body):
     return False
 
 
+@pytest.mark.soak
 def test_a_killed_snapshot_is_whole_or_leaves_nothing(tmp_path):
     with serving("--data", str(tmp_path)) as server:
         db = clients.connect(server.url)
@@ -49,6 +50,7 @@ def test_a_killed_snapshot_is_whole_or_leaves_nothing(tmp_path):
     assert set(outcomes) == {False, True}
 
 
+@pytest.mark.soak
 def test_a_killed_restore_changes_everything_or_nothing(tmp_path):
     with serving("--data", str(tmp_path / "changed")) as server:
         fill(server.url)

@@ -35,11 +35,9 @@ def test_misleading_names_do_not_change_the_verdicts_of_a_few_functions(request,
     check(request, runner, selected(QUICK), renamed=True)
 
 
-@pytest.mark.soak_cases("vitest-original")
+@pytest.mark.soak
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "renamed", [False, pytest.param(True, marks=pytest.mark.soak)], ids=["original", "renamed"]
-)
+@pytest.mark.parametrize("renamed", [False, True], ids=["original", "renamed"])
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_every_function_gets_its_verdict(request, runner, renamed):
     check(request, runner, CASES, renamed=renamed)

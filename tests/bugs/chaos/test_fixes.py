@@ -157,6 +157,7 @@ def test_each_fixed_function_has_the_results_of_its_faulty_twin(folder):
     }
 
 
+@pytest.mark.soak
 def test_eight_callers_can_use_each_fixed_function_at_once(folder, runs):
     output = pytest_run(folder, "--trinamo", "-v", "-v", "under_load.py", AWS_DEFAULT_REGION="us-east-1")
     assert re.search(r"(?m)^=+ \d+ passed in ", output), output

@@ -83,6 +83,7 @@ def beside_a_service(convert):
     return test
 
 
+@pytest.mark.soak
 def test_the_backfill_passes():
     summary = passes(beside_a_service(backfill))
     for fault in "lost_answer", "throttle", "transaction_conflict", "kill", "hold":

@@ -238,6 +238,7 @@ def quick_duplicates(sim):
     sim.together(*(partial(work, start_s) for start_s in (0, 5, 10)))
 
 
+@pytest.mark.soak_cases("quick_duplicates-None", "quick_in_total_and_in_each_read-80")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "runs"),
