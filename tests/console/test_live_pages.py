@@ -159,6 +159,7 @@ def seeded(tmp_path_factory):
         yield running
 
 
+@pytest.mark.soak_cases("tables/ledger/items")
 @pytest.mark.parametrize("page", ["streams/ledger", "tables/ledger/items", "tables/ledger/history"])
 def test_a_page_follows_a_reset_that_keeps_its_table(browser, seeded, page):
     box = seeded.change("sandboxes")["id"]
@@ -274,6 +275,7 @@ def test_history_opens_before_the_damage_and_finds_each_version(browser, server,
     browser.wait_for("original")
 
 
+@pytest.mark.soak
 def test_history_steps_through_each_version_of_an_item(browser, server, db):
     server.change("clock", advance="1d")
     for number in range(110):
@@ -374,6 +376,7 @@ def test_the_counts_of_other_tables_and_the_indexes_refresh(browser, server, db)
 # -- URLs
 
 
+@pytest.mark.soak_cases("streams", "usage", "backups")
 @pytest.mark.parametrize("page", ["tables", "streams", "usage", "backups", "cluster"])
 def test_a_url_leads_to_its_region_in_a_tab_that_shows_another(browser, server, db, page):
     put(db, "a")

@@ -38,6 +38,7 @@ def split(browser, table="orders"):
     browser.wait_until("return document.querySelector('.ring-text').textContent === '2 partitions'")
 
 
+@pytest.mark.soak_cases("place0")
 @pytest.mark.parametrize("place", [ABROAD, FOREIGN])
 def test_the_ring_and_split_keep_to_one_table(browser, server, place):
     server.change("reset")

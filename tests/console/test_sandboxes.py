@@ -16,6 +16,7 @@ NAME = "<b>adds to a counter</b>"
 CALL = PROGRAM + "return call(...arguments)"
 
 
+@pytest.mark.soak_cases("False")
 @pytest.mark.parametrize("auth", [False, True])
 def test_the_console_shows_the_items_and_findings_of_a_sandbox(browser, tmp_path, auth):
     (tmp_path / "notes.json").write_text(json.dumps(TABLE))

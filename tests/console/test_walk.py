@@ -144,6 +144,7 @@ CHORES = [
 ]
 
 
+@pytest.mark.soak_cases("2")
 @pytest.mark.parametrize("seed", [1, 2])
 def test_only_what_the_user_asked_for_changes(browser, server, seed):
     rng, user = random.Random(seed), User(browser, server)
@@ -162,6 +163,7 @@ def second_browser(browser):
         yield opened
 
 
+@pytest.mark.soak_cases("requests", "streams/ledger", "tables/ledger/history")
 @pytest.mark.parametrize(
     "page", ["streams/ledger", "requests", "tables/ledger/items", "tables/ledger/history"]
 )

@@ -23,7 +23,7 @@ LINES = {
 MARKERS = {line: marker for marker, line in LINES.items()}
 
 
-@pytest.mark.soak_cases("ts-jest-es2016")
+@pytest.mark.soak_cases("ts-jest-es2016", "ts-jest-esm")
 @pytest.mark.parametrize(
     ("command", "variables"),
     [

@@ -44,6 +44,7 @@ test("refund", () => bank.refund("cy"));
 """
 
 
+@pytest.mark.soak
 def test_the_calls_of_an_early_sdk_are_repeated_with_its_retries(workspace, tmp_path):
     project = Project(workspace, tmp_path)
     settings = {

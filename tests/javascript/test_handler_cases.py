@@ -138,6 +138,7 @@ def comparable(state):
     return calls, sorted(tuple(each[:3]) for each in state["discarded"])
 
 
+@pytest.mark.soak_cases("in_dev_cluster-app.py", "in_pytest-app.mjs", "in_vitest-app.py")
 @pytest.mark.parametrize("file", ["app.py", "app.mjs"])
 @pytest.mark.parametrize("runner", [in_dev_cluster, in_pytest, in_vitest])
 def test_the_cases(workspace, monkeypatch, runner, file):

@@ -64,6 +64,7 @@ TIMES = {
 }
 
 
+@pytest.mark.soak_cases("an argument", "a faked date")
 @pytest.mark.parametrize("source", TIMES)
 def test_a_heartbeat_may_retry_under_an_optimistic_lock(workspace, tmp_path, source):
     output = " ".join(project_of(workspace, tmp_path, TIMES[source]).run(*COMMAND).split())

@@ -167,6 +167,7 @@ def lines(request, workspace):
     return re.findall(r"trinamo: (.*)", output)
 
 
+@pytest.mark.soak_cases("jest")
 def test_only_tests_that_build_on_each_other_are_told_to_share_data(lines):
     hinted = [re.search(r"hinted-(\w+)", line)[1] for line in lines if "isolation" in line]
     assert sorted(hinted) == sorted(DEPENDENT), lines

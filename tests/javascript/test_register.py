@@ -78,7 +78,7 @@ def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     assert "in 1 extra execution" in output
 
 
-@pytest.mark.soak_cases("mocha-commonjs", "node:test-commonjs")
+@pytest.mark.soak_cases("mocha-commonjs", "node:test-commonjs", "mocha-module")
 @pytest.mark.parametrize("kind", ["module", "commonjs"])
 @pytest.mark.parametrize("runner", ["mocha", "node:test"])
 def test_typescript_runs_with_the_documented_flags(project, runner, kind):

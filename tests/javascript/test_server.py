@@ -53,6 +53,7 @@ def test_all_workers_share_one_server_that_ends_with_the_runner(project, command
     wait_until(lambda: has_ended(server) and not any(project.temporary.glob("trinamo-*")))
 
 
+@pytest.mark.soak_cases("command0")
 @pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)])
 def test_a_server_of_another_release_is_refused(project, tmp_path, command):
     with serving(prefix=other_release.prefix(tmp_path)) as server:

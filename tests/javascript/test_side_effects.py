@@ -213,6 +213,7 @@ def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
     assert lockers == [[f"test/calls.test.js > calls > {each}"] for each in titles]
 
 
+@pytest.mark.soak_cases("preload", "guard")
 @pytest.mark.parametrize(
     ("jest", "is_late"),
     [

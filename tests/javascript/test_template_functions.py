@@ -18,6 +18,7 @@ def stack(workspace):
     return Project(workspace, PROJECT.with_name("stack"))
 
 
+@pytest.mark.soak_cases("node:test with Python")
 @pytest.mark.parametrize(
     ("runner", "function"),
     [
@@ -47,6 +48,7 @@ def test_chaos_repeats_the_records_of_a_process_and_names_its_line(stack):
     assert "[duplicate_records]" in output
 
 
+@pytest.mark.soak_cases("lost_answer")
 @pytest.mark.parametrize("kind", ["duplicate_records", "lost_answer"])
 def test_chaos_advises_a_marker_for_the_write_of_an_added_handler(stack, kind):
     stack.configure(init="cdk.out")

@@ -10,6 +10,7 @@ from toolchains import needs
 pytestmark = [pytest.mark.slow, needs("node")]
 
 
+@pytest.mark.soak_cases("jest")
 @pytest.mark.parametrize("runner", RUNNERS)
 def test_a_function_gets_the_changes_of_its_test(project, recorder, runner):
     output = project.run(*RUNNERS[runner], "triggers", TRINAMO_URL=recorder.url)

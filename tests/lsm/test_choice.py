@@ -155,6 +155,7 @@ def use(server, capsys):
     return errors
 
 
+@pytest.mark.soak_cases("flags0")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [[], ["--data", "data"]])
 def test_nodes_in_their_own_processes_run_without_rocksdict(tmp_path, capsys, flags):

@@ -184,6 +184,7 @@ def test_a_directory_without_data_is_refused(tmp_path):
     assert "does not exist" in error_of("convert", str(tmp_path / "missing"), status=2)
 
 
+@pytest.mark.soak_cases("processes")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
 def test_a_server_keeps_its_data_but_must_stop_first(tmp_path, monkeypatch, flags):

@@ -52,6 +52,7 @@ def _kill_and_return(directory: Path, durability: str, kills: int) -> None:
         assert server.stop() == 0, server.complaints()
 
 
+@pytest.mark.soak_cases("rocksdb-fsync", "portable-os")
 @pytest.mark.parametrize("durability", ["os", "fsync"])
 @pytest.mark.usefixtures("storage_engine")
 def test_two_kills_lose_nothing_that_was_acknowledged(tmp_path: Path, durability: str) -> None:

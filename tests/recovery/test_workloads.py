@@ -38,6 +38,7 @@ async def play_under_crashes(server: Server, name: str, seconds: float) -> int:
     return metrics.operations
 
 
+@pytest.mark.soak_cases("append", "queue")
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["append", "queue", "register", "stream"])
 async def test_a_real_cluster_keeps_its_promises(server: Server, name: str) -> None:

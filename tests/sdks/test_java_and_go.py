@@ -227,6 +227,7 @@ def test_plain_go_test_starts_a_server_that_ends_even_after_a_kill(tmp_path):
     assert (status, "trinamo did not start" in output, "template.yaml" in output) == (1, True, True), output
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @needs("java")
 def test_plain_mvn_test_starts_a_server_that_ends_even_after_a_kill(tmp_path):

@@ -33,6 +33,7 @@ def written(server):
     return os.pread(server.stderr.fileno(), 1 << 22, 0).decode()
 
 
+@pytest.mark.soak_cases("flags1")
 @pytest.mark.parametrize("flags", [("--log", "requests"), ("--processes",)])
 def test_a_correct_program_is_disturbed_and_right(flags):
     with serving("--chaos", "--chaos-rate", "0.5", *flags) as server:

@@ -158,6 +158,7 @@ def is_leaving(view):
     return any(record.state is NodeState.LEAVING for record in view.topology.nodes)
 
 
+@pytest.mark.soak_cases("begun")
 @pytest.mark.parametrize(
     "is_moment", [is_leaving, lambda view: view.topology.removed], ids=["begun", "ended"]
 )

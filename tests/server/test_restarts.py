@@ -9,6 +9,7 @@ from server.test_processes import KEY, TABLE
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.soak_cases("False")
 @pytest.mark.parametrize("spread_leaders", [False, True])
 async def test_no_write_fails_in_a_rolling_restart(spread_leaders, autojump_clock):
     async with running(spread_leaders=spread_leaders) as cluster:

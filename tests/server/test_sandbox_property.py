@@ -247,7 +247,7 @@ FLAGS = {
 }
 
 
-@pytest.mark.soak_cases("0-advice", "0-partitions", "0-throttling")
+@pytest.mark.soak_cases("0-advice", "0-partitions", "0-throttling", "0-realistic", "0-chaos", "0-auth")
 @pytest.mark.slow
 @pytest.mark.parametrize("flag", FLAGS)
 @pytest.mark.parametrize("seed", [0, *(pytest.param(each, marks=pytest.mark.soak) for each in range(1, 10))])

@@ -480,6 +480,7 @@ async def test_500_sandboxes_in_a_row_leave_nothing_behind(autojump_clock):
         assert await objects_after(250) - early < 250 * 10
 
 
+@pytest.mark.soak_cases("('--processes',)")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [("--shared",), ("--processes",)], ids=str)
 def test_twenty_sandboxes_at_once_see_nothing_of_each_other(tmp_path, flags):

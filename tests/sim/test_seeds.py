@@ -138,7 +138,9 @@ def test_a_seed_is_the_same_run_in_a_worker_process() -> None:
     assert here.digest == there.digest
 
 
-@pytest.mark.soak_cases("SimulatedCluster-settings6")
+@pytest.mark.soak_cases(
+    "SimulatedCluster-settings6", "SimulatedCluster-settings1", "SimulatedCluster-settings4"
+)
 @pytest.mark.slow
 @pytest.mark.parametrize(("build", "settings"), FOUND)
 def test_seeds_that_found_a_bug_pass(build: Build, settings: RunSettings) -> None:

@@ -109,6 +109,7 @@ class Scene:
         return self.written - {item["k"]["S"] for item in page["Items"]}
 
 
+@pytest.mark.soak_cases("c-old", "c-new", "e-old", "e-new")
 @pytest.mark.slow
 @pytest.mark.parametrize("which", ["old", "new"])
 @pytest.mark.parametrize("seed", "bce")

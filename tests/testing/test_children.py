@@ -112,6 +112,7 @@ def url(dev):
         yield dev.url
 
 
+@pytest.mark.soak_cases("node", "go", "java")
 @pytest.mark.parametrize(
     ("tests", "make_child"),
     [

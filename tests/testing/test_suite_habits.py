@@ -38,6 +38,7 @@ def test_a_control_request(dynamodb_cluster):
 
 
 # With an option, Python starts a new process, which has not imported structlog.
+@pytest.mark.soak_cases("server")
 @pytest.mark.parametrize("start", [("-s",), RUN], ids=["own cluster", "server"])
 def test_a_list_of_times_reaches_the_test_in_full(tmp_path, start):
     write(tmp_path, {"test_a.py": TIMES})

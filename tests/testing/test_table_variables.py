@@ -88,6 +88,7 @@ def test_workers_get_the_variables_that_have_one_value_and_are_missing(tmp_path)
     assert printed.count("dynamodb_variables") == 2
 
 
+@pytest.mark.soak_cases("sandbox")
 @pytest.mark.parametrize("flags", [[ACCOUNT], [ACCOUNT, "-n2"]], ids=["account", "sandbox"])
 def test_the_variables_lead_to_the_tables_at_a_running_server(tmp_path, flags):
     write(tmp_path, SAM_PROJECT)

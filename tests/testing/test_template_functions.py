@@ -143,6 +143,7 @@ def project(folder, tests, functions="Audit Totals Copies", **more):
     write(folder, files | more)
 
 
+@pytest.mark.soak_cases("()-us-east-1", "('-n', '2')-us-east-1")
 @pytest.mark.parametrize(
     ("flags", "region"), [((), "us-east-1"), ((), "eu-west-1"), (("-n", "2"), "us-east-1")], ids=str
 )

@@ -125,6 +125,7 @@ def test_an_application_server_reads_its_endpoint_from_a_variable(tmp_path, url)
     assert ids_at(url) == []
 
 
+@pytest.mark.soak_cases("in a worker")
 @pytest.mark.parametrize("flags", [[], ["--trinamo", "-n1"]], ids=["alone", "in a worker"])
 def test_a_comparison_with_another_trinamo_finds_no_difference(tmp_path, url, flags):
     test = "def test_it(dynamodb_url): script(dynamodb_url)"

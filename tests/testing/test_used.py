@@ -80,6 +80,7 @@ def test_without():
 """
 
 
+@pytest.mark.soak_cases("xdist")
 @pytest.mark.slow
 @pytest.mark.parametrize("workers", [(), ("-n", "1")], ids=["alone", "xdist"])
 def test_a_run_ends_with_the_most_expensive_tests_and_a_failure_lists_its_requests(tmp_path, workers):

@@ -157,6 +157,7 @@ def test_a_seed_decides_the_order_of_concurrent_requests() -> None:
     assert first == again != other
 
 
+@pytest.mark.soak_cases("add_node", "load", "transfer")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "control",

@@ -78,6 +78,7 @@ def taken():
     return Path("taken.txt").read_text().split() if Path("taken.txt").exists() else []
 
 
+@pytest.mark.soak_cases("flags1-us-east-1")
 @pytest.mark.parametrize(
     ("flags", "region"),
     [((), "us-east-1"), (("--processes",), "us-east-1"), (("--region", "eu-west-1"), "eu-west-1")],

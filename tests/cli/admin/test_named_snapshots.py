@@ -59,6 +59,7 @@ def fill(*ids):
         output_of("item", "put", "orders", json.dumps({"id": id_}))
 
 
+@pytest.mark.soak_cases("processes")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
 def test_a_change_of_the_template_is_rolled_back_after_a_restart(start, tmp_path, flags):
@@ -211,6 +212,7 @@ def remedy_of(error, server):
     return words
 
 
+@pytest.mark.soak_cases("processes")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
 def test_a_trigger_of_an_earlier_start_counts_until_it_is_forgotten(start, tmp_path, monkeypatch, flags):
@@ -225,6 +227,7 @@ def test_a_trigger_of_an_earlier_start_counts_until_it_is_forgotten(start, tmp_p
         assert "start the server with it again" in run_in_process("restore", id_).stderr
 
 
+@pytest.mark.soak_cases("processes")
 @pytest.mark.slow
 @pytest.mark.parametrize("flags", [(), ("--processes",)], ids=["one process", "processes"])
 def test_the_commands_in_the_refusals_lead_past_each_failing_record(start, tmp_path, monkeypatch, flags):

@@ -243,6 +243,7 @@ def _write_format(path: Path, number: int) -> None:
     engine.close()
 
 
+@pytest.mark.soak_cases("fsync")
 @pytest.mark.slow
 @pytest.mark.parametrize("durability", ["os", "fsync"])
 def test_data_survives_a_restart(tmp_path: Path, durability: str) -> None:

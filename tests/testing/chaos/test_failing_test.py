@@ -60,6 +60,7 @@ def failed(output):
     return re.findall(r"(?m)^FAILED \S+::(\w+)", output)
 
 
+@pytest.mark.soak_cases("xdist")
 @pytest.mark.parametrize("flags", [[], ["-n", "2"]], ids=["serial", "xdist"])
 def test_the_test_with_the_evidence_fails_again(chaos, flags):
     outputs = [chaos("--dynamodb-chaos-only=stale_reads", *flags, *more) for more in ([], ["--last-failed"])]

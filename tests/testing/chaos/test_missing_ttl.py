@@ -68,6 +68,7 @@ def test_a_baseline_with_an_entry_for_each_write_hides_the_findings(tmp_path):
     assert "no findings; the baseline hides 2 findings" in result.output, result.output
 
 
+@pytest.mark.soak_cases("writes0-left0")
 @pytest.mark.parametrize(
     ("writes", "left"),
     [(["put_item"], ["remind"]), (["update_item"], ["invite"]), (["put_item", "update_item"], [])],

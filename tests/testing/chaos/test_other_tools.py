@@ -99,6 +99,7 @@ def audited(folder):
         return len(audit.execute("select * from log").fetchall())
 
 
+@pytest.mark.soak_cases("ctrace", "cProfile and taken IDs")
 @pytest.mark.parametrize("tool", TOOLS)
 def test_each_kind_of_call_is_examined_beside_another_tool(tmp_path, tool):
     write_project(tmp_path, TOOLS[tool])

@@ -226,6 +226,7 @@ def test_beat():
 """
 
 
+@pytest.mark.soak_cases("0")
 @pytest.mark.parametrize("step", ["0", "1"])
 def test_a_shifted_time_is_no_bug_but_an_older_event_and_a_longer_lease_are(tmp_path, step):
     write(tmp_path, {"app.py": APP, "clock.py": CLOCK, "test_app.py": TESTS})

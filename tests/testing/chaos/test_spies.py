@@ -121,6 +121,7 @@ def test_a_rerun_of_the_whole_command_sees_the_error_of_a_wrapper(polls):
     assert "error:" not in output, output
 
 
+@pytest.mark.soak_cases("True")
 @pytest.mark.network
 @pytest.mark.parametrize("is_whole_command", [False, True])
 def test_the_tracer_of_coverage_hides_no_error_of_a_wrapper(polls, cache, monkeypatch, is_whole_command):

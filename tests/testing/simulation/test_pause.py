@@ -248,6 +248,7 @@ def test_a_takeover_that_the_failure_does_not_need_is_advice(test, runs):
     assert "advice: the test would fail with A" in passes(test, runs=runs)
 
 
+@pytest.mark.soak_cases("quick_claims-None")
 @pytest.mark.slow
 @pytest.mark.parametrize(("test", "runs"), [(watched, None), (watched, 8), (quick_claims, None)])
 def test_by_default_a_pause_that_only_takes_time_is_advice(test, runs):

@@ -16,6 +16,7 @@ os.fork = None
 """
 
 
+@pytest.mark.soak_cases("none", "switch")
 @pytest.mark.parametrize(
     ("conftest", "options"),
     [("", []), (AS_ON_MACOS, []), (AS_ON_MACOS, ["--trinamo"])],

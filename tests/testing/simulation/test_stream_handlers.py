@@ -137,6 +137,7 @@ def test_a_handler_sees_partiql_and_ttl_days_apart():
     passes(test, runs=1)
 
 
+@pytest.mark.soak_cases("<lambda>-after 1,000 calls")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("handler", "text"),
