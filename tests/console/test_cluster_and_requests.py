@@ -264,11 +264,13 @@ def test_all_pages_fit_into_700_pixels(browser: Browser) -> None:
         const header = document.getElementById("top"), { top, bottom } = header.getBoundingClientRect();
         return (header.querySelector(".calm")?.getBoundingClientRect().top ?? bottom) - top;
         """
+    put(browser, TABLE, "a")  # a grid without rows hides its columns
     browser.resize(700, 900)
     try:
         for page in ("Tables", "Requests", "Streams", "Cluster"):
             browser.click(page)
             browser.wait_until("return document.querySelector('main').innerText.includes('orders')")
+            browser.wait_until("return document.querySelector('.row, .replica')")
             assert browser.script(height_of_controls) < 50, page
             too_wide = """
                 const wide = (element) => element.scrollWidth > element.clientWidth;

@@ -27,20 +27,20 @@ const COLUMNS = [
   { title: "Event", width: 92, sort: { id: "event", value: (row) => row.eventName }, cell: kind },
   {
     title: "Key",
-    width: 100,
+    width: 88,
     fits: true,
     sort: { id: "key", value: keyText },
     cell: keyText,
   },
   {
     title: "Before",
-    width: 120,
+    width: 100,
     fits: true,
     cell: ({ dynamodb: change }) => difference(change.OldImage, change.NewImage, change.Keys),
   },
   {
     title: "After",
-    width: 120,
+    width: 100,
     fits: true,
     cell: ({ dynamodb: change }) => difference(change.NewImage, change.OldImage, change.Keys),
   },
