@@ -104,7 +104,6 @@ def test_what_cannot_be_run(arguments: tuple[str, ...], complaint: str) -> None:
     assert complaint in result.output
 
 
-@pytest.mark.soak
 @pytest.mark.slow
 def test_a_seed_is_run_twice() -> None:
     result = run("--seeds", "0..2", "--twice", "1", "--workload", "counter")
@@ -128,7 +127,6 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     assert re.fullmatch(r"event \d+ is '.*', and under PYTHONHASHSEED=\d+ '.*'", difference)
 
 
-@pytest.mark.soak
 @pytest.mark.slow
 def test_a_failure_shrinks() -> None:
     """The requests before and after the faults suffice to find this bug, so all clients can be left out."""

@@ -67,7 +67,7 @@ def test_the_cluster_keeps_its_promises(workload: str) -> None:
     check(range(first, first + SEEDS), SimulatedCluster, workload)
 
 
-@pytest.mark.soak  # a recorded seed and the planted bugs simulate one partition too
+@pytest.mark.soak  # a recorded seed simulates one partition too
 @pytest.mark.slow
 def test_a_partition_keeps_its_promises() -> None:
     check(range(10), SimulatedGroup, "register")
